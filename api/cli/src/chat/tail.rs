@@ -78,7 +78,7 @@ fn show(event: &EventBody, with_room: bool, output: &Output) -> Result<(), Failu
     };
     match event {
         EventBody::Message(message) => output.value(message, || of(&message.room, line(message))),
-        EventBody::Edited(edited) if edited.streaming == Some(true) => Ok(()),
+        EventBody::Edited(edited) if edited.streaming == Some(true) || adds_preview(edited) => Ok(()),
         EventBody::Edited(edited) => output.value(
             &TaggedEvent {
                 event: "edit",
@@ -101,6 +101,15 @@ fn show(event: &EventBody, with_room: bool, output: &Output) -> Result<(), Failu
         }
         EventBody::Change { .. } | EventBody::Bookmark => Ok(()),
     }
+}
+
+fn adds_preview(edited: &Edited) -> bool {
+    let added = edited
+        .attributes
+        .as_ref()
+        .and_then(|all| all.get("link_preview")?.as_u64());
+    // A writer can set the attribute, but cannot hide an edit that way.
+    added == Some(edited.rev) && edited.edited_at.is_none() && edited.streaming.is_none()
 }
 
 /// The JSON form of an event that is not a message. A program that wants only messages can skip objects with `event`.
@@ -133,6 +142,15 @@ fn redacted_line(redacted: &Redacted) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_preview_is_no_edit() {
+        let json = r#"{"room": "r", "seq": 1, "rev": 9, "attributes": {"link_preview": 9}}"#;
+        let mut edited: Edited = serde_json::from_str(json).unwrap();
+        assert!(adds_preview(&edited));
+        edited.edited_at = Some("2026-01-02T03:04:05.678Z".into());
+        assert!(!adds_preview(&edited));
+    }
 
     #[test]
     fn an_edit_is_one_line_whatever_it_says() {

@@ -41,8 +41,9 @@ const COUNTERS_MAX: usize = 50_000;
 pub struct Fetcher {
     outgoing: Outgoing,
     permits: Semaphore,
-    /// One page or picture is decoded at a time.
-    decoding: Arc<Semaphore>,
+    /// One page and one picture are decoded at a time, so that a costly picture holds up no page.
+    pages: Arc<Semaphore>,
+    pictures: Arc<Semaphore>,
     started: Instant,
     /// By user and minute.
     counters: Cache<(UserId, u64), Arc<AtomicU32>>,
@@ -64,10 +65,11 @@ impl Fetcher {
             proxy.resolves_names = false;
         }
         Self {
-            // An eighth of these connections is for outgoing requests.
-            outgoing: Outgoing::new(allowed, proxy, &Limits::for_connections(8 * AT_ONCE_MAX)),
+            // One site gets a 32nd of these connections. That must be more than one user's links of a minute.
+            outgoing: Outgoing::new(allowed, proxy, &Limits::for_connections(16 * AT_ONCE_MAX)),
             permits: Semaphore::new(AT_ONCE_MAX),
-            decoding: Arc::new(Semaphore::new(1)),
+            pages: Arc::new(Semaphore::new(1)),
+            pictures: Arc::new(Semaphore::new(1)),
             started: Instant::now(),
             counters: Cache::new(COUNTERS_MAX),
         }
@@ -114,9 +116,7 @@ impl Fetcher {
         if !content_type.contains("html") {
             return Err("neither a page nor a picture".to_owned());
         }
-        let summary = self
-            .decode(move || html::Summary::of_page(&body, &content_type, &url))
-            .await;
+        let summary = Self::decode(&self.pages, move || html::Summary::of_page(&body, &content_type, &url)).await;
         summary.ok_or_else(|| "failed to read the page".to_owned())
     }
 
@@ -126,7 +126,7 @@ impl Fetcher {
         if body.len() > PICTURE_BYTES_MAX {
             return None;
         }
-        self.decode(move || small_jpeg(body)).await?
+        Self::decode(&self.pictures, move || small_jpeg(body)).await?
     }
 
     /// Follows redirects. Each is a new request, whose address `Outgoing` checks.
@@ -161,8 +161,11 @@ impl Fetcher {
         Err("too many redirects".to_owned())
     }
 
-    async fn decode<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
-        let permit = Arc::clone(&self.decoding).acquire_owned().await;
+    async fn decode<T: Send + 'static>(
+        permits: &Arc<Semaphore>,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Option<T> {
+        let permit = Arc::clone(permits).acquire_owned().await;
         let task = tokio::task::spawn_blocking(move || {
             let _permit = permit;
             work()

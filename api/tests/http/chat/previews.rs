@@ -8,12 +8,13 @@ use quorate_api::ApiConfig;
 use quorate_service::config::ServiceOptions;
 use quorate_service::outgoing::Proxy;
 use quorate_service::{Service, previews};
-use quorate_state_machine::UserId;
+use quorate_state_machine::accounts::erasure::next_step;
+use quorate_state_machine::{SpaceId, UserId};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
 use super::notifications::until;
-use crate::harness::{Node, ask};
+use crate::harness::{Node, ask, with_timeout};
 
 /// Starts a site whose titles are its paths, and which redirects to its query. Returns its URL and the requests.
 async fn site(host: &str) -> (String, Arc<Mutex<Vec<String>>>) {
@@ -74,6 +75,63 @@ async fn a_preview_follows_its_message() {
 
     assert_eq!((0..20).filter(|_| service.previews.admit(UserId(2))).count(), 10);
     assert!(service.previews.admit(UserId(1)));
+}
+
+#[tokio::test]
+async fn a_preview_disturbs_neither_its_writer_nor_a_bot_and_is_erased() {
+    let (node, (url, _)) = (Node::with_fixtures().await, site("127.0.0.1").await);
+    let service = service(&node, "127.0.0.1/32", None);
+    tokio::spawn(previews::leader::run(Arc::downgrade(&service)));
+    for (who, method, path, body) in [
+        ("root", "PUT", "/v1/previews", json!({"enabled": true})),
+        ("root", "PATCH", "/v1/users/bob", json!({"bot": true})),
+        ("root", "PUT", "/v1/rooms/den/members/bob", Value::Null),
+        ("bob", "PUT", "/v1/consumers/bob", json!({"events": ["edit"]})),
+    ] {
+        let reply = ask(&node, who, method, path, body).await;
+        assert!(reply.status.is_success(), "{reply:?}");
+    }
+    let sent = ask(&node, "ann", "POST", "/v1/rooms/den/messages", json!({ "text": url })).await;
+    let has_preview = async || node.get("/v1/rooms/den/messages/1/previews").await.json()["previews"] != json!([]);
+    until(async || has_preview().await).await;
+
+    let etag = format!("\"{}\"", sent.json()["rev"]);
+    let headers = [("x-quorate-user", "ann"), ("if-match", etag.as_str())];
+    for status in [200, 412] {
+        let body = json!({ "text": format!("{url} {status}") }).to_string();
+        node.send("PATCH", "/v1/rooms/den/messages/1", &headers, body)
+            .await
+            .expect(status);
+    }
+    let edits = ask(&node, "bob", "POST", "/v1/consumers/bob/next", json!({"max": 10})).await;
+    assert_eq!(edits.json()["deliveries"].as_array().unwrap().len(), 1);
+
+    assert!(has_preview().await);
+    node.send_empty("DELETE", "/v1/users/ann?erase=true", &[])
+        .await
+        .expect(202);
+    while let Some(step) = next_step(&node.replica.state(), SpaceId::MAIN, 0).unwrap() {
+        node.replica.apply_as_root([step.into()]);
+    }
+    assert!(!has_preview().await);
+}
+
+#[tokio::test]
+async fn the_slow_links_of_one_user_leave_a_connection_to_their_site() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let service = service(&Node::new(), "127.0.0.1/32", None);
+    let (mut fetches, mut unanswered) = (Vec::new(), Vec::new());
+    for _ in 0..11 {
+        let (service, url) = (
+            Arc::clone(&service),
+            format!("http://{}", listener.local_addr().unwrap()),
+        );
+        fetches.push(tokio::spawn(
+            async move { Box::pin(service.previews.fetch(&url)).await },
+        ));
+        unanswered.push(with_timeout(listener.accept()).await.unwrap());
+    }
+    assert_eq!(fetches.iter().filter(|it| !it.is_finished()).count(), unanswered.len());
 }
 
 #[tokio::test]

@@ -13,7 +13,7 @@ export function PreviewSwitch(): VNode | null {
   const p = policyTexts.previews;
   const label = value.enabled ? p.turnOff : p.turnOn;
   const action = async () => {
-    await chat.quorate.put("/v1/previews", { body: { enabled: !value.enabled } });
+    await chat.quorate.admin.setLinkPreviews(!value.enabled);
     return t.changesSaved;
   };
   const ask = () => {

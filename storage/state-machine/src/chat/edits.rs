@@ -256,7 +256,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
     RoomAccess::of(&read, &context.caller, &room_name, &found)?.check_edit(own)?;
     posting::check_message(&read, &context.caller, &found)?;
     mentions::check_mention_room(context, &room_name, &found, mentions.iter())?;
-    context.check_conditions(Some(row.rev))?;
+    previews::check_conditions(context, (found.room, seq), &row)?;
     if row.text.is_none() {
         return Err(Refusal::EditOfRedacted { room: room_name, seq }.into());
     }
@@ -386,7 +386,7 @@ fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> R
     }
     let own = row.sender == context.caller.id;
     RoomAccess::of(&read, &context.caller, room_name, &found)?.check_redact(own)?;
-    context.check_conditions(Some(row.rev))?;
+    previews::check_conditions(context, (found.room, seq), &row)?;
     if context.version >= OWNERS && policy::current(&read)?.strict_deletion.0 {
         erase_labels(context, (found.room, seq), &mut row)?;
     }

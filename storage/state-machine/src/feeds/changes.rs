@@ -17,7 +17,7 @@ use self::room_index::RoomIndex;
 pub use self::views::RenderForHook;
 pub use self::views::{ChangeView, Content, RenderChanges};
 use crate::bus::consumers::{DELIVERIES_MAX, QueueRefusal, bots, check_range};
-use crate::chat::streaming;
+use crate::chat::{previews, streaming};
 use crate::engine::journal;
 use crate::engine::prelude::*;
 use crate::engine::rows::SystemRow;
@@ -206,6 +206,12 @@ impl Filter {
             return Ok(true);
         }
         match change {
+            // A bot that answers edits would answer a message with a link twice.
+            Touched::Edited { room, seq }
+                if self.bot.0.is_some() && previews::revision_before(read, (room, seq), rev)?.is_some() =>
+            {
+                Ok(true)
+            }
             Touched::Edited { room, seq } => streaming::is_superseded(read, room, seq, rev),
             _ => Ok(false),
         }

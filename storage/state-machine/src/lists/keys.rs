@@ -67,7 +67,7 @@ use crate::chat::mentions::{MentionRow, ReadMentionRow, ThreadMentionRow};
 use crate::chat::messages::scheduled::{ScheduledDueRow, ScheduledRow};
 use crate::chat::pins::PinRow;
 use crate::chat::posting::LastSentRow;
-use crate::chat::previews::LinkPreview as LinkPreviewRow;
+use crate::chat::previews::LinkPreviewRow;
 use crate::chat::previews::switch::PreviewsOnRow;
 use crate::chat::push::apps::PushAppRow;
 use crate::chat::push::levels::ListenerRow;

@@ -207,6 +207,8 @@ class Quorate(_Facade[AsyncQuorate]):
     sign_in_with_jwt = _call(AsyncQuorate.sign_in_with_jwt)
     sign_out = _call(AsyncQuorate.sign_out)
     me = _call(AsyncQuorate.me)
+    link_previews_enabled = _call(AsyncQuorate.link_previews_enabled)
+    set_link_previews = _call(AsyncQuorate.set_link_previews)
     change_email = _call(AsyncQuorate.change_email)
     confirm_email = _call(AsyncQuorate.confirm_email)
     request_password_reset = _call(AsyncQuorate.request_password_reset)

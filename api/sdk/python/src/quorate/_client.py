@@ -143,6 +143,12 @@ class AsyncQuorate:
     async def revoke_invite_link(self, link: int) -> None:
         await self._api.call("DELETE", f"/v1/invite-links/{link}")
 
+    async def link_previews_enabled(self) -> bool:
+        return cast(models.PreviewSettings, await self._api.call("GET", "/v1/previews"))["enabled"]
+
+    async def set_link_previews(self, *, enabled: bool) -> None:
+        await self._api.call("PUT", "/v1/previews", {"enabled": enabled})
+
     async def change_email(self, email: str) -> None:
         """Mails a token for `confirm_email`. The present address stays until then."""
         await self._api.call("PUT", "/v1/me/email", {"email": email})

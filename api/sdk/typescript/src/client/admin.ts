@@ -46,6 +46,14 @@ export class Admin {
     return this.#quorate.patch("/v1/policy", { ...options, body: change });
   }
 
+  async linkPreviewsEnabled(options: CallOptions = {}): Promise<boolean> {
+    return (await this.#quorate.get("/v1/previews", options)).enabled;
+  }
+
+  async setLinkPreviews(enabled: boolean, options: CallOptions = {}): Promise<void> {
+    await this.#quorate.put("/v1/previews", { ...options, body: { enabled } });
+  }
+
   async setGuest(user: string, guest: boolean, options: CallOptions = {}): Promise<void> {
     await this.#quorate.patch("/v1/users/{user}", { ...options, path: { user }, body: { guest } });
   }

@@ -1,6 +1,6 @@
 //! The leader finds new links in the journal, and stores their previews. A send does nothing for that.
 
-use super::{LinkPreview, PREVIEWS, set_attribute, wanted_link};
+use super::{LinkPreview, LinkPreviewRow, PREVIEWS, set_attribute, wanted_link};
 use crate::access::event_kinds::ENCRYPTION;
 use crate::access::room_state::state_event;
 use crate::chat::{edits, posting, push};
@@ -9,6 +9,7 @@ use crate::engine::prelude::*;
 use crate::engine::streaming::Streaming;
 use crate::ids::Position;
 use crate::limits::MESSAGE_ATTRIBUTES_BYTES_MAX;
+use crate::policy::quota::{self, Quota};
 
 /// One search reads at most this many of the latest revisions, and as many messages. The others get no preview.
 const READS_MAX: usize = 4096;
@@ -98,6 +99,22 @@ impl TypedQuery for FindNewLinks {
 /// 8 @4 refused Forbidden: only root may remove expired data
 /// 9 @5 changed
 /// 10 @5 changed
+///
+/// # An encrypted room gets no preview, even for a message in plain text.
+/// matrix-enable x
+/// @alice matrix-create {"users":{"@alice:x":100}}
+/// @alice matrix-state 2 m.room.encryption {"algorithm":"a"}
+/// @alice matrix-send 2 m.room.message {"msgtype":"m.text","body":"https://a.example/"}
+/// StoreLinkPreview 2 1 https://a.example/ Encrypted None None None
+/// ---
+///
+/// # A preview counts towards the writer's bytes.
+/// @alice send lobby https://a.example/
+/// @alice send lobby https://a.example/
+/// set-policy bytes=30
+/// StoreLinkPreview 1 2 https://a.example/ Within None None None
+/// StoreLinkPreview 1 3 https://a.example/ Beyond None None None
+/// ---
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct StoreLinkPreview {
@@ -128,12 +145,32 @@ impl Rules for StoreLinkPreview {
         {
             set_attribute(&mut row, &serde_json::Value::from(context.rev.0))?;
             if row.attributes.as_ref().map_or(0, String::len) <= MESSAGE_ATTRIBUTES_BYTES_MAX {
+                charge(context, row.sender, &preview)?;
+                let stored = LinkPreviewRow {
+                    preview,
+                    rev: context.rev,
+                    previous_rev: row.rev,
+                };
                 edits::store_amended(context, room, seq, row)?;
-                context.put(at::LinkPreview { room, seq }, &preview);
+                context.put(at::LinkPreview { room, seq }, &stored);
             }
         }
         Ok(Applied::new(Changed))
     }
+}
+
+/// Counts the preview as bytes of the writer, because a short link can make the cluster store a picture.
+fn charge<V: View>(context: &mut Context<'_, V>, user: UserId, preview: &LinkPreview) -> Result<(), Stop> {
+    let optional = [&preview.description, &preview.site].into_iter().flatten();
+    let text_bytes: usize = optional.chain([&preview.url, &preview.title]).map(String::len).sum();
+    let bytes = text_bytes + preview.jpeg.as_ref().map_or(0, Vec::len);
+    let (read, now_ms) = (context.read(), context.now_ms());
+    if let Some(who) = read.caller_by_id(user, now_ms)?
+        && let Some(row) = quota::after(&read, &who, now_ms, Quota::Bytes, bytes as u64)?
+    {
+        context.put_invisible(at::Quota { user }, &row);
+    }
+    Ok(())
 }
 
 fn written_in(change: &journal::Change) -> impl Iterator<Item = (RoomId, Seq, Revision)> {

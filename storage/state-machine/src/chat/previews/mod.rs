@@ -29,6 +29,14 @@ pub struct LinkPreview {
     pub jpeg: Option<Vec<u8>>,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct LinkPreviewRow {
+    preview: LinkPreview,
+    /// The revision that added the preview, and the message's revision before that.
+    rev: Revision,
+    previous_rev: Revision,
+}
+
 /// Reads a message's preview. For anyone who may read the message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetLinkPreview {
@@ -52,7 +60,8 @@ impl TypedQuery for GetLinkPreview {
         read.require_message(who, &found, &self.room, self.seq)?;
         read.check_room_access(who, &self.room, &found)?;
         let (room, seq, history) = (found.room, self.seq, History::of(read, who, &found)?);
-        Ok(read.within(&history).row(at::LinkPreview { room, seq })?)
+        let row = read.within(&history).row(at::LinkPreview { room, seq })?;
+        Ok(row.map(|row| row.preview))
     }
 }
 
@@ -100,13 +109,39 @@ impl Rules for RemoveLinkPreview {
         let found = read.require_room(who, &self.room)?;
         let mut row = read.require_message(who, &found, &self.room, seq)?;
         RoomAccess::of(&read, who, &self.room, &found)?.check_redact(row.sender == who.id)?;
-        context.check_conditions(Some(row.rev))?;
+        check_conditions(context, (found.room, seq), &row)?;
         if wanted_link(&row).is_some() {
             set_attribute(&mut row, &Value::Bool(false))?;
             edits::store_amended(context, found.room, seq, row)?;
             context.delete(at::LinkPreview { room: found.room, seq });
         }
         Ok(Applied::new(Changed))
+    }
+}
+
+/// If `rev` added the message's preview, returns the revision that the message had before.
+pub(crate) fn revision_before<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    (room, seq): (RoomId, Seq),
+    rev: Revision,
+) -> Result<Option<Revision>, Fatal> {
+    let row = read.unrestricted().row(at::LinkPreview { room, seq })?;
+    Ok(row.filter(|row| row.rev == rev).map(|row| row.previous_rev))
+}
+
+/// Checks the conditions of a change to a message. A preview that has arrived in between is no conflict.
+pub(crate) fn check_conditions<V: View>(
+    context: &Context<'_, V>,
+    message: (RoomId, Seq),
+    row: &MessageRow,
+) -> Result<(), Stop> {
+    let result = context.check_conditions(Some(row.rev));
+    if matches!(result, Ok(()) | Err(Stop::Fatal(_))) {
+        return result;
+    }
+    match revision_before(&context.read(), message, row.rev)? {
+        Some(previous) if context.check_conditions(Some(previous)).is_ok() => Ok(()),
+        _ => result,
     }
 }
 
@@ -121,7 +156,7 @@ pub(crate) fn follow_edit<V: View>(
         return Ok(());
     }
     let key = at::LinkPreview { room, seq };
-    let Some(preview) = context.read().unrestricted().row(key)? else {
+    let Some(LinkPreviewRow { preview, .. }) = context.read().unrestricted().row(key)? else {
         return Ok(());
     };
     if attribute(row).is_number() {
