@@ -8,15 +8,19 @@ use bytes::Bytes;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::context::Request;
+use quorate_service::replica::Level;
 use quorate_state_machine::accounts::erasure::EraseUser;
+use quorate_state_machine::accounts::mail::sign_up::SignUp;
 use quorate_state_machine::accounts::users::UpdateUserFlags;
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::engine::query::TypedQuery;
+use quorate_state_machine::engine::version::GetVersion;
 use quorate_state_machine::limits::USER_LOOKUP_MAX;
 use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
 use quorate_state_machine::{
-    Code, CreateUser, DeleteUser, FindUsers, GetUser, ListPage, ListUsers, UpdateUser, User, UserId, UserRole, fields,
+    Caller, Code, CreateUser, DeleteUser, FindUsers, GetUser, ListPage, ListUsers, UpdateUser, User, UserId, UserRole,
+    fields,
 };
 use serde_json::json;
 use serde_json::value::RawValue;
@@ -169,7 +173,18 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
         password_hash,
         attributes,
     };
-    let committed = call.write(intent, command).await?;
+    let has_unproven_address = from.is_some() && command.email.is_some() && {
+        let (path, deadline) = (call.path_and_query(), intent.deadline());
+        let version = call
+            .app
+            .query(path, &Caller::Root, GetVersion::default(), Level::Local, deadline)
+            .await?;
+        version.is_ok_and(|version| version >= SignUp::VERSION_MIN)
+    };
+    let committed = match has_unproven_address {
+        true => call.write(intent, SignUp(command)).await?,
+        false => call.write(intent, command).await?,
+    };
     Ok(
         reply::object(StatusCode::CREATED, views::user(committed.result.clone()))
             .with_etag(committed.result.rev.0)

@@ -131,6 +131,7 @@ async fn a_reset_goes_only_to_a_confirmed_address_and_ends_with_it() {
             json!({"email": "ann@a.test", "password": "correct horse"}),
         )
         .await;
+    assert!(world.next("ann@a.test").await.contains("#confirm-email="));
     world.forget("ann@a.test").await;
     assert_eq!(world.unsent().await, 0);
     world.confirm("ann@a.test").await;
@@ -325,4 +326,38 @@ async fn an_invitation_gives_an_imported_person_no_more_than_its_last_role() {
     let listed = world.node.get("/v1/invite-links").await.json();
     assert_eq!(listed["links"].as_array().unwrap().len(), 1);
     assert_eq!(listed["links"][0]["role"], "user");
+}
+
+#[tokio::test]
+async fn a_patch_tells_the_old_address_and_asks_the_new_one() {
+    let mut world = World::new().await;
+    world
+        .ok("root PATCH /v1/users/bob", json!({"email": "bob@a.test"}))
+        .await;
+    assert_eq!(world.unsent().await, 0, "bob cannot sign in to confirm");
+    world.confirm("ann@a.test").await;
+    let changed = world
+        .ok("ann PATCH /v1/users/ann", json!({"email": "new@a.test"}))
+        .await;
+    assert_eq!(changed.json()["email"], "new@a.test");
+    assert!(world.next("ann@a.test").await.contains("no longer uses this address"));
+    let body = json!({"token": token(&world.next("new@a.test").await)});
+    world.ok("ann POST /v1/me/email/confirm", body).await;
+}
+
+#[tokio::test]
+async fn a_sign_up_neither_reveals_nor_blocks_the_account_of_its_address() {
+    let open = Node::with_fixtures_and(ApiConfig::default()).await;
+    let account = |user: &str, email: &str| json!({"user": user, "email": email, "password": "tea"});
+    open.post("/v1/users", account("kim", "kim@a.test")).await.expect(201);
+    let mut config = ApiConfig::default();
+    (config.accounts.enforced, config.accounts.sign_up_open) = (true, true);
+    let node = Node::with_replica(open.replica.clone(), config);
+    for (name, email, user) in [("one", "free@a.test", None), ("two", "kim@a.test", Some("kim"))] {
+        node.post("/v1/users", account(name, email)).await.expect(201);
+        let reply = node
+            .post("/v1/sessions", json!({"user": email, "password": "tea"}))
+            .await;
+        assert_eq!(reply.json()["user"].as_str(), user);
+    }
 }

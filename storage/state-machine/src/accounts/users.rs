@@ -637,6 +637,8 @@ pub(super) fn update<V: View>(
         imported::close(context, id)?;
         sessions::end_all(context, id, KeepSession::Own)?;
     }
+    // This comes after the new password, which ends earlier links.
+    addresses::offer_confirmation(context, id, &before, &row)?;
     if sets_password {
         context.submit(PendingChange::Arrived(id))?;
     }

@@ -15,6 +15,7 @@ use crate::accounts::mail::digests::{Unsubscribe, WantDigests};
 use crate::accounts::mail::links::RequestReset;
 use crate::accounts::mail::outbox::AdvanceMail;
 use crate::accounts::mail::server::SetMailServer;
+use crate::accounts::mail::sign_up::SignUp;
 use crate::accounts::one_time::KeepSignInKey;
 use crate::accounts::password_reset::{AllowPassword, SetPassword};
 use crate::accounts::proofs::{CountGuess, SignInWithFactor};
@@ -459,6 +460,8 @@ commands! {
     WantDigests -> Changed, once;
     #[doc(hidden)]
     Unsubscribe -> Changed, once;
+    #[doc(hidden)]
+    SignUp -> User, keyed;
 }
 
 impl Command {

@@ -14,6 +14,7 @@ mod format_1;
 mod indexes;
 mod line;
 mod locks;
+mod mail;
 mod moderation;
 mod new_epoch;
 mod no_panic;

@@ -4,8 +4,9 @@ use blake2::{Blake2b256, Digest};
 
 use super::outbox::{self, Purpose};
 use super::refusal::MailRefusal;
-use super::{DAY_MS, MAIL, links, mailbox};
+use super::{DAY_MS, MAIL, MailboxRow, links, mailbox};
 use crate::accounts::confirmation;
+use crate::accounts::issuers::imported;
 use crate::accounts::refusal::AccountRefusal;
 use crate::engine::prelude::*;
 use crate::fields;
@@ -118,6 +119,49 @@ pub(crate) fn follow<V: View>(
     add(context, user, row)
 }
 
+/// Mails a link to the address that an update has set. If [`ChangeAddress`] would be refused, only the mail is left out.
+pub(crate) fn offer_confirmation<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    before: &UserRow,
+    row: &UserRow,
+) -> Result<(), Fatal> {
+    if context.version >= MAIL
+        && let Some(address) = row.email.as_deref()
+        && before.email.as_deref().map(hash) != Some(hash(address))
+        && check(address).is_ok()
+        && row.may_act()
+        && !row.is_bot.0
+        && (user == context.caller.id || imported::can_sign_in(&context.read(), user, row)?)
+        && split_fatal(check_may_confirm(&context.read(), &context.caller, user, row))?.is_ok()
+        && let Ok(own) = split_fatal(queue_confirmation(context, user, address))?
+    {
+        context.put_invisible(at::Mailbox { user }, &own);
+    }
+    Ok(())
+}
+
+/// A confirmed address can reset a password, so it is a way to sign in. Users of an issuer need it for digests.
+fn check_may_confirm<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    user: UserId,
+    account: &UserRow,
+) -> Result<(), Stop> {
+    match account.password_hash.is_none() && read.first(&KeyGroup::of::<at::UserIdentity>(user))?.is_some() {
+        true => confirmation::check(read, who, user),
+        false => confirmation::check_identity(read, who, user, account),
+    }
+}
+
+/// Returns the user's changed row, which the calling code stores.
+fn queue_confirmation<V: View>(context: &mut Context<'_, V>, user: UserId, address: &str) -> Result<MailboxRow, Stop> {
+    let mut own = mailbox(&context.read(), user)?;
+    outbox::charge(context, "confirmation", address)?;
+    own.confirmation = Some(outbox::queue(context, user, address, Purpose::Confirmation, DAY_MS)?);
+    Ok(own)
+}
+
 /// Tells an old address of the change. The change does not depend on that.
 fn queue_notice<V: View>(context: &mut Context<'_, V>, user: UserId, old: &str) -> Result<(), Fatal> {
     split_fatal(outbox::queue(context, user, old, Purpose::AddressChanged, 7 * DAY_MS)).map(drop)
@@ -166,15 +210,9 @@ impl Rules for ChangeAddress {
         let (read, who, user) = (context.read(), &context.caller, context.caller.id);
         let account = read.row(at::User { user })?.ok_or(AccountRefusal::RootHasToken)?;
         Restriction::Profile.unless(who.rights.profile || account.email.as_ref() == Some(&self.0))?;
-        // A confirmed address can reset a password, so it is a way to sign in. Users of an issuer need it for digests.
-        match account.password_hash.is_none() && read.first(&KeyGroup::of::<at::UserIdentity>(user))?.is_some() {
-            true => confirmation::check(&read, who, user)?,
-            false => confirmation::check_identity(&read, who, user, &account)?,
-        }
+        check_may_confirm(&read, who, user, &account)?;
         context.check_conditions(Some(account.rev))?;
-        let mut own = mailbox(&read, user)?;
-        outbox::charge(context, "confirmation", &self.0)?;
-        own.confirmation = Some(outbox::queue(context, user, &self.0, Purpose::Confirmation, DAY_MS)?);
+        let own = queue_confirmation(context, user, &self.0)?;
         context.put(at::Mailbox { user }, &own);
         context.touch(Touched::Data { user });
         Ok(Applied::new(Changed))

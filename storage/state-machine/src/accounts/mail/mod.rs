@@ -9,6 +9,7 @@ pub mod links;
 pub mod outbox;
 pub mod refusal;
 pub mod server;
+pub mod sign_up;
 
 use crate::engine::prelude::*;
 

@@ -1,0 +1,104 @@
+//! Tests the index of addresses at an upgrade, and the bounds of the outbox.
+
+use quorate_state_machine::accounts::cleanup::{self, ContinueCleanup};
+use quorate_state_machine::accounts::mail::addresses::{self, ConfirmAddress};
+use quorate_state_machine::accounts::mail::links::RequestReset;
+use quorate_state_machine::accounts::mail::outbox::{AdvanceMail, GetMailWork};
+use quorate_state_machine::accounts::sessions::typed_name::FindCredentials;
+use quorate_state_machine::{Caller, Code, EntryMeta, Envelope, SpaceId, TokenHash, UserId};
+
+use crate::scripts::envelope;
+use crate::world::{World, create_user, root};
+
+const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+
+fn run(world: &mut World, command: &Envelope) {
+    world.apply(EntryMeta::default(), command).response.unwrap();
+}
+
+fn on_day(day: u64) -> EntryMeta {
+    EntryMeta {
+        elapsed_ms: day * DAY_MS,
+        wall_ms: day * DAY_MS,
+    }
+}
+
+/// Returns a store that has sent ann a link, and the command that follows the link.
+fn with_confirmation() -> (World, Envelope) {
+    let (mut world, token) = (World::default(), TokenHash([1; 32]));
+    for command in [
+        envelope("raise-version 6"),
+        create_user("ann"),
+        envelope("SetMailServer Some smtp.test 25 2 None chat@a.test https://a.test 1000"),
+        envelope("@ann ChangeAddress ann@a.test"),
+        root(AdvanceMail::AddToken { mail: 1, token }.into()),
+        envelope("AdvanceMail 1 1 None"),
+    ] {
+        run(&mut world, &command);
+    }
+    let mut confirm = root(ConfirmAddress(token).into());
+    confirm.caller = Caller::User("ann".to_owned());
+    (world, confirm)
+}
+
+#[test]
+fn the_upgrade_lets_old_users_sign_in_by_an_address_that_only_they_have() {
+    let mut world = World::default();
+    for line in [
+        "raise-version 5",
+        "CreateUser ann None Some Ann@a.test None None",
+        "CreateUser bob None Some both@a.test None None",
+        "CreateUser cyd None Some both@a.test None None",
+    ] {
+        run(&mut world, &envelope(line));
+    }
+    let find = |world: &World, address: &str| {
+        let found = world.query(Caller::Root, FindCredentials(address.to_owned()));
+        found.answer.unwrap().map(|credentials| credentials.id)
+    };
+    assert_eq!(find(&world, "ann@a.test"), None);
+    run(&mut world, &envelope("raise-version 6"));
+    while cleanup::is_due(&world.memory, SpaceId::MAIN).unwrap() {
+        run(&mut world, &root(ContinueCleanup::default().into()));
+    }
+    assert_eq!(find(&world, "ann@a.test"), Some(UserId(1)));
+    assert_eq!(find(&world, "both@a.test"), None);
+}
+
+#[test]
+fn a_confirmation_expires_after_a_day() {
+    let (mut world, confirm) = with_confirmation();
+    assert_eq!(
+        world.apply(on_day(1), &confirm).response.unwrap_err().code,
+        Code::NotFound
+    );
+}
+
+#[test]
+fn an_outbox_full_of_digests_takes_a_reset_and_empties_in_steps() {
+    let (mut world, confirm) = with_confirmation();
+    run(&mut world, &confirm);
+    let digest = root(AdvanceMail::QueueDigest(UserId(1)).into());
+    let outcomes = world.entry(on_day(0), &vec![digest.clone(); 1001]);
+    assert_eq!(outcomes.iter().position(|it| it.response.is_err()), Some(1000));
+    run(&mut world, &root(RequestReset(addresses::hash("ann@a.test")).into()));
+    for (day, unsent, has_ended) in [
+        (0, 1001, false),
+        (2, 1000, false),
+        (31, 744, true),
+        (31, 488, true),
+        (31, 232, true),
+        (31, 0, false),
+    ] {
+        world
+            .apply(on_day(day), &root(AdvanceMail::Expire.into()))
+            .response
+            .unwrap();
+        let work = world
+            .query(Caller::Root, GetMailWork { wall_ms: day * DAY_MS })
+            .answer
+            .unwrap();
+        assert_eq!((work.unsent.len(), work.has_ended), (unsent, has_ended));
+    }
+    world.apply(on_day(31), &digest).response.unwrap();
+}
