@@ -118,6 +118,8 @@ pub(super) async fn restore(
         // A banned user's messages could not have been imported.
         let unbanned = target.ban(&old.bans).await?;
         target.finish(&old.room).await?;
+        // This comes last, because an archived room refuses the other steps.
+        let stays_open = old.room.is_archived.0 && client.set_archived(target.name, true).await.is_err();
         let renamed = authors.renamed().map(|(old, new)| format!("{old} ({new})"));
         let list = |what: &str, names: Vec<String>| {
             (!names.is_empty()).then(|| format!("{what}: {}", abbreviated_list(&names)))
@@ -142,6 +144,7 @@ pub(super) async fn restore(
             ),
             list("these files were lost before the backup was taken", lost),
             owner,
+            stays_open.then(|| format!("failed to archive {room}: archive it again")),
             (old.stays.is_some() && old.room.kind == RoomKind::Public)
                 .then(|| format!("{room} is a group now, because only a group can hide its history")),
             old.room
