@@ -94,7 +94,7 @@ class Handler(BaseHTTPRequestHandler):
         self.server.requests.append(request)
         status, content, *headers = respond(request)
         self.send_response(status)
-        for name, value in [("content-type", "application/json"), *headers]:
+        for name, value in ({"content-type": "application/json"} | dict(headers)).items():
             self.send_header(name, value)
         # The node may have been killed.
         with suppress(ConnectionError):

@@ -96,9 +96,21 @@ class Actions:
         self.random.shuffle(plan)
         for action in plan:
             action()
+        self.share_links()
         for room in self.groups:
             self.leave_for_good(room)
         self.deliveries.put_hook("bob", self.groups[0])
+
+    def share_links(self):
+        """One preview is outside a member's stays and is erased later. The other is redacted."""
+        room, site = self.groups[0], self.deliveries.recorder.url
+        self.must("root", "PUT", "/v1/previews", {"enabled": True})
+        for user in ("bob", *PLAIN_MEMBERS):
+            self.join(room, user)
+        self.leave(room, "cyd", "leave")
+        self.writes.link("bob", room, site)
+        self.join(room, "cyd")
+        self.writes.redact("ada", self.writes.link("ada", room, site))
 
     def group(self, api):
         return self.random.choice([room for room in self.groups if room.api == api])

@@ -22,6 +22,8 @@ class Deliveries:
         recorder.respond = self.receive
 
     def receive(self, request):
+        if request.path.startswith("/page/"):
+            return 200, f"<title>{request.path[::-1]}</title>", ("content-type", "text/html")
         if request.path.startswith("/_matrix"):
             route, user = "pusher", request.json["notification"]["devices"][0]["pushkey"]
         else:

@@ -17,7 +17,7 @@ WORD = re.compile(f"mk[{LETTERS}]{{12}}".encode())
 ERASED = "its author was erased"
 # A redaction leaves these kinds.
 LABELS = {"kind", "client_id", "event type", "report", "redaction's reason"}
-EDITS = {"edit", "appended text"}
+EDITS = {"edit", "appended text", "preview"}
 
 
 @dataclass(eq=False)

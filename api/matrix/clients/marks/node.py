@@ -39,7 +39,7 @@ class Answer:
 def running_node(folder):
     command = [BINARY, "serve", "--id=1", f"--data-dir={folder / 'data'}", "--auth=on", f"--outgoing-allow={ALLOWED}"]
     command += [f"--client-addr={ADDRESS}", f"--peer-addr={PEER}", f"--initial-cluster=1={PEER}=http://{ADDRESS}"]
-    command += ["--log-filter=warn"]
+    command += ["--log-filter=warn", f"--preview-allow={ALLOWED}"]
     env = {"PATH": os.environ["PATH"], "QUORATE_ROOT_TOKEN": ROOT_TOKEN}
     with (folder / "node.log").open("w") as log, subprocess.Popen(command, env=env, stderr=log) as process:
         try:

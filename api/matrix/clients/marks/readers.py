@@ -28,7 +28,7 @@ BODIES = {
 }
 SIZE = {"width": 32, "height": 32}
 PLACES = ["state", "files", "log", "search", "tmp"]
-MESSAGES = {"text", "caption", "sticker", "streamed text"}
+MESSAGES = {"text", "caption", "sticker", "streamed text", "link"}
 
 
 class Readers:
@@ -40,7 +40,10 @@ class Readers:
         self.queries = {
             "GET /v1/changes": [{"position": "start", "limit": 1000}],
             "GET /v1/sync": [{"position": self.position}],
-            "GET /v1/search": [{"q": COMMON, "limit": 100}, {"after": "1970-01-01T00:00:00Z", "limit": 100}],
+            "GET /v1/search": [
+                {"q": COMMON, "limit": 100, "public": "true"},
+                {"after": "1970-01-01T00:00:00Z", "limit": 100},
+            ],
             "GET /v1/rooms": [{}, {"public": "true"}, {"all": "true", "q": "mk"}],
             "GET /v1/rooms/{room}/messages": [{"after": 0, "limit": 500, "with": "reactions,replies"}, {}],
             "GET /v1/hooks/{hook}/deliveries": [{"state": "delivered"}],
@@ -103,6 +106,8 @@ class Readers:
             by_kind = IS_LONG or route.endswith("/download/{server}/{file}")
             files = self.sample(user, route, [mark for mark in marks if mark.file], lambda mark: by_kind and mark.kind)
             return [fixed | {"file": mark.file, "subject": mark} for mark in files]
+        if route.endswith("{seq}/previews"):
+            return [of(mark.room) | {"seq": mark.seq} for mark in marks if mark.kind == "link"]
         if "{seq}" in route or "{event}" in route:
             # A message with an edit has the most to show.
             edited = {mark.parent for mark in marks if mark.kind == "edit" and not mark.refused}
@@ -184,7 +189,7 @@ class Readers:
                 owed += ["GET /v1/rooms/{room}/stream"] if mark.room in self.last_messages else []
             if mark.kind == "reaction":
                 owed += ["GET /v1/rooms/{room}/messages"]
-            if mark.room and mark.kind not in ("kind", "client_id", "report", "streamed text"):
+            if mark.room and mark.kind not in ("kind", "client_id", "report", "streamed text", "preview"):
                 owed += [f"GET {CLIENT}/rooms/{{room}}/messages"]
             if mark.author == user and (mark.event or mark.file):
                 owed += ["GET /v1/users/{user}/export"]

@@ -2,10 +2,13 @@
 
 import struct
 import zlib
+from datetime import UTC, datetime, timedelta
 
 from marks.model import USERS
 from marks.node import matrix_id
 from people import APIS, CLIENT, SERVER, related, text
+
+from support import until
 
 # Every text has this word, so that one search asks for all of them.
 COMMON = "tea"
@@ -106,6 +109,15 @@ class Writes:
             return self.send_event(mark, "m.room.message", text(sentence(mark)))
         labels = [self.model.write(kind, user, room, parent=mark) for kind in ("kind", "client_id")]
         return self.send_v1(mark, *labels, attributes={"note": mark.word})
+
+    def link(self, user, room, site):
+        """Mentions all members, and links to a page whose title is its path backwards."""
+        mark = self.model.write("link", user, room)
+        preview = self.model.write("preview", user, room, parent=mark)
+        self.model.accept(preview)
+        self.send_v1(mark, text=f"{sentence(mark)} {site}/page/{preview.word[::-1]}", mentions=room.members())
+        until(lambda: self.node.must(user, "GET", f"{v1(room, mark)}/previews").json["previews"])
+        return mark
 
     def reply(self, user, room, target=None):
         target = target or self.target(room)
@@ -232,5 +244,8 @@ class Writes:
         for path in ("/v1/me/data/note", f"{own}/{item}", f"{own}/rooms/{room.id}/{item}"):
             mark = self.model.write("private data", user)
             self.request([mark], "PUT", path, {"value": mark.word})
+        mark, tomorrow = self.model.write("scheduled message", user), datetime.now(UTC) + timedelta(days=1)
+        body = {"room": room.name, "send_at": tomorrow.isoformat(), "message": {"text": sentence(mark)}}
+        self.request([mark], "PUT", "/v1/me/scheduled/note", body)
         mark = self.model.write("display name", user, recipients=USERS)
         self.request([mark], "PATCH", f"/v1/users/{user}", {"display_name": mark.word})
