@@ -1,6 +1,7 @@
 """Describes the JSON schemas of /openapi.json."""
 
 import json
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -64,7 +65,8 @@ def type_of(schema: Json, page: str = "") -> str:
         kinds = schema.get("type", "any JSON")
         name = kinds if isinstance(kinds, str) else " or ".join(kinds)
     bounds = ", ".join(limits(schema))
-    return f"{name} ({bounds})".replace(") (", " each, ") if bounds else name
+    # The bounds of a list follow those of its items in one pair of brackets.
+    return re.sub(r"( \([^()]*)\) \(", r"\1 each, ", f"{name} ({bounds})") if bounds else name
 
 
 def notes(schema: Json) -> Iterator[str]:
