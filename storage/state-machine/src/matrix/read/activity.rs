@@ -11,6 +11,7 @@ use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::chat::{push, threads};
 use crate::engine::prelude::*;
+use crate::entity::RoomKind;
 use crate::feeds::journal;
 use crate::ids::Position;
 use crate::lists::refusals::matrix::MatrixRefusal;
