@@ -3697,6 +3697,8 @@ export interface components {
         };
         /** @description The caller's unread counts, summed over all rooms. */
         AllUnread: {
+            /** @description The number of read messages in which an edit has since mentioned the caller. Absent if there are none. */
+            edit_mentions?: number;
             /** @description The number of unread messages that mention the caller, including those in muted rooms. */
             mentions: number;
             /** @description The number of rooms with unread messages, excluding muted rooms. */
@@ -4068,7 +4070,7 @@ export interface components {
             rev: components["schemas"]["Rev"];
             value: unknown;
         };
-        /** @description The caller changed a value under `/v1/me/data`. */
+        /** @description The caller changed a value under `/v1/me/data`. The key `scheduled-messages` also reports changes of `/v1/me/scheduled`. */
         DataEvent: {
             key: string;
             rev: components["schemas"]["Rev"];
@@ -4319,7 +4321,6 @@ export interface components {
             receipt: components["schemas"]["ReceiptEvent"];
             redact: components["schemas"]["Redacted"];
             room: components["schemas"]["RoomEvent"];
-            scheduled: components["schemas"]["ScheduledEvent"];
             session: components["schemas"]["SessionEvent"];
             /** @description Only with `with=signals`. */
             signal: components["schemas"]["Signal"];
@@ -6135,12 +6136,6 @@ export interface components {
             /** @description It is absent if the room was deleted. */
             room?: string;
             send_at: components["schemas"]["Time"];
-        };
-        /** @description The list of `/v1/me/scheduled` has changed. */
-        ScheduledEvent: {
-            /** @description Whether a message could not be sent. */
-            failed: boolean;
-            rev: components["schemas"]["Rev"];
         };
         ScheduledList: {
             /** @description The earliest first. */

@@ -240,7 +240,7 @@ ANSWERS = {
     "GET /v1/rooms/{room}/members": "members",
     "DELETE /v1/rooms/{room}/members/{user}": "204",
     "PUT /v1/rooms/{room}/members/{user}": "joined_at joined_seq rev role user",
-    "GET /v1/rooms/{room}/mentions": "absent mentions omitted unknown",
+    "GET /v1/rooms/{room}/mentions": "absent edits_notify mention_ids mentions omitted unknown",
     "GET /v1/rooms/{room}/messages": "first_seq last_seq messages more_after more_before",
     "POST /v1/rooms/{room}/messages": "rev room sender sent_at seq status",
     "POST /v1/rooms/{room}/messages/batch": "first_seq last_seq rev room seqs",

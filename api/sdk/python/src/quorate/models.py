@@ -29,6 +29,7 @@ class AcquireLock(TypedDict):
 
 
 class AllUnread(TypedDict):
+    edit_mentions: NotRequired[int]
     mentions: int
     rooms: int
     thread_mentions: int
@@ -1445,17 +1446,6 @@ class EventRoom(TypedDict):
     position: str
 
 
-class ScheduledEvent(TypedDict):
-    failed: bool
-    rev: int
-
-
-class EventScheduled(TypedDict):
-    data: ScheduledEvent
-    event: Literal["scheduled"]
-    position: str
-
-
 class SessionEvent(TypedDict):
     ended: bool
     rev: int
@@ -1527,7 +1517,6 @@ Event: TypeAlias = (
     | EventReceipt
     | EventRedact
     | EventRoom
-    | EventScheduled
     | EventSession
     | EventSignal
     | EventSlowConsumer
@@ -1590,7 +1579,6 @@ class FeedEvents(TypedDict):
     receipt: ReceiptEvent
     redact: Redacted
     room: RoomEvent
-    scheduled: ScheduledEvent
     session: SessionEvent
     signal: Signal
     slow_consumer: FeedPlace
@@ -2173,6 +2161,8 @@ class MentionList(TypedDict):
 
 class MentionLookup(TypedDict):
     absent: list[str]
+    edits_notify: bool
+    mention_ids: list[int]
     mentions: list[str]
     omitted: int
     unknown: list[str]
