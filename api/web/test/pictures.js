@@ -69,7 +69,7 @@ try {
   const [plan] = await say(
     ada,
     "launch",
-    "Good morning! Everything is set for today.",
+    { text: "Good morning! Everything is set for **today**.", attributes: { format: "markdown" } },
     "The checklist: https://example.org/launch",
   );
   const [question] = await say(bo, "launch", "I pulled the plug on node 2 during the rehearsal. Did anybody notice?");

@@ -22,6 +22,7 @@ export { RoomSections } from "./rooms/room-sections.js";
 export { SidePanel } from "./rooms/side-panel.js";
 export { useScheduled } from "./scheduled/list.js";
 export { en } from "./texts/en.js";
+export { Explained } from "./texts/errors.js";
 export { zh } from "./texts/zh.js";
 export { BotMark, Presence, RoomAvatar, SenderName, UserAvatar, UserName } from "./ui/avatar.js";
 export { withoutOverrides } from "./ui/bidi.js";

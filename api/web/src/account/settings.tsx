@@ -1,7 +1,7 @@
 import { BlockedList } from "@quorate/react";
 import { Dialog, fieldValue } from "@quorate/react/internal";
 import type { TargetedSubmitEvent, VNode } from "preact";
-import { chat, close, nameOf, open, runAction } from "../chat.js";
+import { chat, close, nameOf, open, runAction, ui } from "../chat.js";
 import { ExportButton } from "./export.js";
 import { AvatarPicker } from "./avatar-picker.js";
 import { NotificationSettings } from "../push/settings.js";
@@ -42,6 +42,7 @@ export function LicencesLink(): VNode {
 export function signOut(): void {
   close();
   clearTyped();
+  ui.state.notice.value = undefined;
   // Hide from the next user which room was open.
   navigate({ page: "home" });
   void runAction(() => chat.signOut());

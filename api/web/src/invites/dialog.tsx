@@ -75,6 +75,7 @@ export function InviteDialog(): VNode {
               </select>
             </label>
           </div>
+          {chat.me?.role === "admin" && !value.roles.includes("guest") && <small>{texts.noGuests}</small>}
           <RoomChoice label={texts.rooms} chosen={rooms} onChange={setRooms} filter={mayGive} />
           {value.hasMail ? (
             <ByMail terms={terms} waiting={value.waiting} onChange={reload} />

@@ -4,6 +4,7 @@ import type { InvitePolicy } from "@quorate/client";
 import { Dialog, fieldValue, useLoaded } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { usersIn } from "../admin/user-names.js";
 import { close, errorText, open } from "../chat.js";
 import { t } from "../texts.js";
 import { codeOf, links } from "./requests.js";
@@ -44,10 +45,7 @@ function PolicyDialog({ policy, onChange }: { policy: InvitePolicy; onChange: ()
   const [problem, setProblem] = useState("");
   const save = async (form: HTMLFormElement) => {
     try {
-      const inviters =
-        fieldValue(form, "inviters")
-          .normalize()
-          .match(/[^\s,]+/g) ?? [];
+      const inviters = await usersIn(fieldValue(form, "inviters"));
       await links.setPolicy({ all_users: new FormData(form).has("all"), inviters, default_rooms: rooms });
       close();
     } catch (error) {
@@ -71,7 +69,7 @@ function PolicyDialog({ policy, onChange }: { policy: InvitePolicy; onChange: ()
         </label>
         <label>
           {texts.inviters}
-          <input name="inviters" defaultValue={policy.inviters.join(" ")} autocomplete="off" autocapitalize="none" />
+          <input name="inviters" defaultValue={policy.inviters.join(", ")} autocomplete="off" autocapitalize="none" />
         </label>
         <RoomChoice label={texts.defaultRooms} chosen={rooms} onChange={setRooms} others={policy.default_rooms} />
         <small>{texts.defaultRoomsExplained}</small>

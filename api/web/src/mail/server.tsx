@@ -152,7 +152,11 @@ function ServerForm({
 
 function TestForm({ unsent }: { unsent: number }): VNode {
   const texts = mailTexts();
-  const { step, problem, run } = useRequest({ 400: texts.badAddress, 409: texts.testFailed });
+  const { step, problem, run } = useRequest({
+    400: texts.badAddress,
+    // The admin needs the other causes word for word, such as the answer of the SMTP server.
+    409: (cause) => (/os error|failed to lookup/.test(cause) ? texts.unreachable : texts.testFailed(cause)),
+  });
   return (
     <>
       <form

@@ -46,6 +46,7 @@ const en = {
   testTo: "Send a test mail to",
   test: "Send test",
   testSent: "The SMTP server has taken the mail.",
+  unreachable: "The SMTP server cannot be reached. Check its name and port, and that it is running.",
   testFailed: (cause: string) => `The mail was not sent: ${cause}`,
   unsent: (count: number) => `Mails waiting to be sent: ${count}`,
 };
@@ -94,6 +95,7 @@ const zh: typeof en = {
   testTo: "发送测试邮件至",
   test: "发送测试",
   testSent: "SMTP 服务器已接收邮件。",
+  unreachable: "无法连接 SMTP 服务器。请检查名称和端口，并确认它正在运行。",
   testFailed: (cause) => `邮件未能发送：${cause}`,
   unsent: (count) => `等待发送的邮件：${count}`,
 };

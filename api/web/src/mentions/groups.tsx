@@ -6,10 +6,10 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { useList } from "../admin/load.js";
 import { t } from "../admin/texts.js";
+import { usersIn } from "../admin/user-names.js";
 import { chat, open, ui } from "../chat.js";
 
 const MEMBERS_MAX = 500;
-const NAMES_PER_REQUEST = 50;
 /** The names that the composer recognizes after `@`. */
 const NAME = /^(?!here$|room$)\p{L}(?:[.-]?[\p{L}\p{M}\p{N}_])*$/u;
 
@@ -61,27 +61,12 @@ async function save(form: HTMLFormElement, isNew: boolean): Promise<string | und
   const { quorate } = chat;
   const typed = fieldValue(form, "group");
   const name = isNew ? typed.trim().replace(/^@/u, "").toLowerCase().normalize() : typed;
-  const names = [
-    ...new Set(
-      fieldValue(form, "members")
-        .normalize()
-        .match(/[^\s,，/@][^\s,，/]*/gu),
-    ),
-  ];
   if (isNew && (!NAME.test(name) || (await quorate.mentions.groups()).some(({ group }) => group === name))) {
     return t.badGroupName;
   }
+  const names = await usersIn(fieldValue(form, "members"));
   if (names.length === 0 || names.length > MEMBERS_MAX) {
     return t.groupSize(MEMBERS_MAX);
-  }
-  const users: { user: string }[] = [];
-  for (let from = 0; from < names.length; from += NAMES_PER_REQUEST) {
-    const query = { name: names.slice(from, from + NAMES_PER_REQUEST) };
-    users.push(...(await quorate.get("/v1/users", { query })).users);
-  }
-  const unknown = names.filter((one) => !users.some(({ user }) => user === one));
-  if (unknown.length > 0) {
-    return t.unknownMembers(unknown.join(", "));
   }
   await quorate.mentions.setGroup(name, names);
   return undefined;

@@ -9,7 +9,7 @@ export function InboxLink({ isOpen }: { isOpen: boolean }): VNode {
   useStore(chat);
   const mentions = Math.max(chat.unread.mentions, chat.threadMentions);
   return (
-    <a class="inbox-link" href={hrefOf({ page: "mentions" })} aria-current={isOpen && "page"}>
+    <a class="view-link" href={hrefOf({ page: "mentions" })} aria-current={isOpen && "page"}>
       <Icon name="thread" />
       {t.inbox}
       <ThreadBadges unread={chat.threadUnread} mentions={mentions} following />

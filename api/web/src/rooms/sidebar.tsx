@@ -45,9 +45,6 @@ export function Sidebar({ route }: { route: Route }): VNode {
         <a class="qr-plain" href={hrefOf({ page: "search" })} aria-label={t.search} title={t.search}>
           <Icon name="find" />
         </a>
-        <a class="qr-plain" href={hrefOf({ page: "saved" })} aria-label={t.bookmarks} title={t.bookmarks}>
-          <Icon name="bookmark" />
-        </a>
         {me?.role === "admin" && (
           <a
             class="qr-plain"
@@ -71,6 +68,11 @@ export function Sidebar({ route }: { route: Route }): VNode {
       {!isFinding && (
         <div class="qr-scroll-area">
           <InboxLink isOpen={route.page === "mentions"} />
+          <a class="view-link" href={hrefOf({ page: "saved" })} aria-current={route.page === "saved" && "page"}>
+            <Icon name="bookmark" />
+            {t.bookmarks}
+          </a>
+          <ScheduledLink isOpen={route.page === "scheduled"} />
           <Invitations />
           {chat.rooms.length > 0 ? (
             <RoomSections open={open} />
@@ -80,7 +82,6 @@ export function Sidebar({ route }: { route: Route }): VNode {
         </div>
       )}
       <InviteButton />
-      <ScheduledLink />
       <NotificationOffer />
       <NewVersion />
     </nav>

@@ -1,7 +1,7 @@
 import { ScheduledList } from "@quorate/react";
 import { Icon, useScheduled } from "@quorate/react/internal";
 import type { VNode } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { showNotice } from "../chat.js";
 import { hrefOf } from "../routing/route.js";
 import { t } from "../texts.js";
@@ -22,21 +22,28 @@ export function ScheduledView(): VNode {
   );
 }
 
+/** The number of failures that the user was told of. It outlives the link, which the finder replaces. */
+let reported = 0;
+
 /** Leads to the scheduled messages if there are any, and reports those that were not sent. */
-export function ScheduledLink(): VNode | false {
-  const { value: all = [] } = useScheduled();
+export function ScheduledLink({ isOpen }: { isOpen: boolean }): VNode | false {
+  const { value } = useScheduled();
+  const all = value ?? [];
   const failures = all.filter(({ failure }) => failure !== undefined).length;
   const hasFailed = failures > 0;
-  const reported = useRef(0);
   useEffect(() => {
-    if (failures > reported.current) {
+    if (failures > reported) {
       showNotice(t.scheduledFailed);
     }
-    reported.current = failures;
-  }, [failures]);
+    reported = value ? failures : reported;
+  }, [value]);
   return (
     all.length > 0 && (
-      <a class={hasFailed ? "scheduled has-failed" : "scheduled"} href={hrefOf({ page: "scheduled" })}>
+      <a
+        class={hasFailed ? "view-link has-failed" : "view-link"}
+        aria-current={isOpen && "page"}
+        href={hrefOf({ page: "scheduled" })}
+      >
         <Icon name="clock" />
         {hasFailed ? t.scheduledFailed : `${t.scheduled} (${all.length})`}
       </a>

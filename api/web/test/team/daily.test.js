@@ -50,7 +50,7 @@ describe("the daily things", LONG, () => {
     await button(page, "Edit").click();
     await page.getByRole("dialog").locator("textarea").fill("Good **evening**");
     await button(page, "Save").click();
-    await page.locator(".qr-cards").getByText("evening").waitFor();
+    await page.locator(".qr-cards strong").getByText("evening").waitFor();
     await button(page, "Send now").click();
     await page.getByText("No message is scheduled").waitFor();
     await until(() => room.summary.last_message?.text === "Good **evening**", "it arrives");

@@ -32,10 +32,16 @@ describe("invitations", LONG, () => {
     const admin = await fixture.open(t, ada, "#/admin/policy");
     await button(admin, "Change: New people").click();
     await admin.getByRole("checkbox", { name: "general" }).check();
+    await admin.getByLabel("these users").fill("@Ada");
     await checkBothSizes(admin, "invite-policy");
     await button(admin.getByRole("dialog"), "Save").click();
     await admin.getByText("Default rooms: general").waitFor();
+    await admin.getByText("administrators, ada").waitFor();
+    await (await ada.create({ room: "attic", kind: "group" })).archive();
+    await button(admin, "Show archived rooms").waitFor();
     await button(admin, "Invite people").click();
+    await admin.getByText("To invite guests").waitFor();
+    assert.equal(await admin.getByRole("checkbox", { name: "attic" }).count(), 0);
     await admin.getByRole("checkbox", { name: "board" }).check();
     await admin.getByLabel("Uses of a link").fill("2");
     await button(admin, "Make a link").click();

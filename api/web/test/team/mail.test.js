@@ -86,6 +86,11 @@ describe("e-mail", LONG, () => {
     await page.goto((await mailbox.next("ada@a.test", /Reset/)).links[0]);
     await fill("New password", "a second password");
     await click("Save and sign in", "Direct messages");
+
+    await mailbox.stop();
+    await page.goto(`${fixture.proxy.url}/#/admin/mail`);
+    await fill("Send a test mail to", "ada@a.test");
+    await click("Send test", "cannot be reached");
   });
 
   test("the next leader sends what the last one could not, and no disk has the token", async (t) => {

@@ -163,7 +163,7 @@ describe("writing in the page", LONG, async () => {
     await page.getByRole("main").getByText("Look here").waitFor();
     await until(() => own.mentions === 1, "the edit counts");
     own.markRead();
-    await page.locator(".inbox-link .is-mention").waitFor({ state: "detached" });
+    await page.locator(".view-link .is-mention").waitFor({ state: "detached" });
     await room.send("quiet");
     await room.thread(1).send({ text: "@kai?", mentions: ["kai"] });
     await shown("plain,Look, @kai,@kai?");
@@ -176,7 +176,7 @@ describe("writing in the page", LONG, async () => {
     await button(page, "Older").click();
     await button(page, "Newer").waitFor();
     await page.getByRole("main").getByText("Look here").waitFor();
-    await button(page, "Threads").click();
+    await button(page, /^Threads/).click();
     await page.getByRole("link", { name: "1 reply" }).click();
     await page.getByLabel("Reply in the thread").waitFor();
   });

@@ -207,6 +207,7 @@ test("a group mentions its members once, and the writer learns whom it missed", 
     unknown: ["cy"],
     problem: undefined,
   });
+  assert.deepEqual(resolveMentions("@Cy @ops", audience([], ["cy"])).unknown, ["cy"]);
   assert.equal(resolveMentions("@ops", audience([])).problem, "nobody");
   assert.equal(resolveMentions("@ops", audience(["ben"], [], 1)).problem, "tooMany");
   assert.deepEqual(resolveEdit("@ops", { text: "ops" }, audience(["ben"])).mentions, ["ben"]);

@@ -32,7 +32,9 @@ export function resolveMentions(text: string, { members, mayMentionAll, groups }
   const names = [...new Set([...members, EVERYBODY, ...(groups?.keys() ?? [])])];
   const found = mentionsIn(text, names);
   const meant = found.flatMap((name) => groups?.get(name) ?? []);
-  const unknown = [...new Set([...unknownMentionsIn(text, names), ...meant.flatMap(({ absent }) => absent)])];
+  const absent = meant.flatMap((group) => group.absent);
+  const typed = unknownMentionsIn(text, names).filter((name) => !absent.includes(name.toLowerCase()));
+  const unknown = [...new Set([...typed, ...absent])];
   if (found.includes(EVERYBODY) && mayMentionAll) {
     return { mentions: EVERYBODY, unknown, problem: undefined };
   }
@@ -46,7 +48,7 @@ export function resolveMentions(text: string, { members, mayMentionAll, groups }
     problem = "everybody";
   } else if (isOverLimit || meant.some(({ omitted }) => omitted > 0)) {
     problem = "tooMany";
-  } else if (meant.some(({ mentions, absent }) => mentions.length + absent.length === 0)) {
+  } else if (meant.some((group) => group.mentions.length + group.absent.length === 0)) {
     problem = "nobody";
   }
   return {

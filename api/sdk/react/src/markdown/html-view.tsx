@@ -52,7 +52,7 @@ function render({ name, attributes, children }: HtmlElement, scope: Scope): Reac
   switch (name) {
     case "br":
     case "hr":
-      return createElement(name);
+      return createElement(name, null);
     case "code":
       return <code>{content}</code>;
     case "pre": {

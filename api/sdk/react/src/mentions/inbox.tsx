@@ -62,7 +62,13 @@ export function Inbox({ onSelect }: InboxProps): ReactNode {
         loaded.reload();
       }
     };
-    const stops = [chat.on("edit", changed), chat.on("redact", changed)];
+    // The counts fall before the node has the read marker, so a page that loads in between is out of date.
+    const read = ({ room }: { room: string }) => {
+      if (latest.current.items?.some(({ message, mentions }) => message.room === room && mentions > 0) ?? true) {
+        loaded.reload();
+      }
+    };
+    const stops = [chat.on("read", read), chat.on("edit", changed), chat.on("redact", changed)];
     return () => {
       for (const stop of stops) {
         stop();
@@ -82,6 +88,7 @@ export function Inbox({ onSelect }: InboxProps): ReactNode {
         {[false, true].map((one) => (
           <button key={String(one)} type="button" aria-pressed={one === isThreads} onClick={show({ isThreads: one })}>
             {one ? t.threads : t.myMentions}
+            {one && <ThreadBadges unread={chat.threadUnread} mentions={0} following />}
           </button>
         ))}
         <label>

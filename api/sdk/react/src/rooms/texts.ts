@@ -8,7 +8,7 @@ export const en = {
   markedUnread: "Marked as unread",
   sendLater: "Send later",
   sendTime: "Day and time",
-  badSendTime: "Choose a time within the next year.",
+  badSendTime: "Choose a time in the future, at most a year from now.",
   scheduledFor: (time: string) => `Will be sent on ${time}`,
   noScheduled: "No message is scheduled.",
   sendNow: "Send now",

@@ -4,6 +4,8 @@ import { type Draft, QuorateError, type Room, type ScheduledMessage } from "@quo
 import { type ReactNode, useState } from "react";
 import { sendTyped } from "../composer/submit.js";
 import { type Ui, useUi } from "../context/ui.js";
+import { Markdown } from "../markdown/markdown.js";
+import { dialectOf } from "../markdown/parse.js";
 import { Explained } from "../texts/errors.js";
 import { FormDialog } from "../ui/dialog.js";
 
@@ -70,6 +72,7 @@ export function Entry({ scheduled }: { scheduled: ScheduledMessage }): ReactNode
   const { name, room: roomName, send_at, message, failure } = scheduled;
   const room = roomName === undefined ? undefined : chat.room(roomName);
   const draft = { ...message, client_id: name };
+  const dialect = dialectOf(message);
   const edit = async (roomName: string) => {
     const at = new Date(send_at);
     ui.open(
@@ -97,9 +100,9 @@ export function Entry({ scheduled }: { scheduled: ScheduledMessage }): ReactNode
         <time dateTime={send_at}>{fullTimeOf(send_at)}</time>
         {message.files && ` · ${t.scheduledFiles(message.files.length)}`}
       </small>
-      <p className="qr-text" dir="auto">
-        {message.text}
-      </p>
+      <div className="qr-text" dir="auto">
+        {dialect ? <Markdown dialect={dialect} text={message.text} mentions={message.mentions} /> : message.text}
+      </div>
       {failure !== undefined && (
         <p className="qr-problem">
           {t.scheduleFailed} {t.scheduleFailures[failure]}

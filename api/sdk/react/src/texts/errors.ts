@@ -14,7 +14,7 @@ export function errorText(error: unknown, locale: Locale): string {
     if (banReason !== undefined) {
       return t.bannedFor(banReason);
     }
-    if (error.detail.startsWith("this needs cluster version")) {
+    if (error.detail.startsWith("this needs cluster version") || error.detail === "there is no such path") {
       return t.needsUpgrade;
     }
     return causeText(error, locale) ?? t.errors[error.code] ?? t.failed(error.detail);
