@@ -121,7 +121,7 @@ try {
   await reports.getByRole("button", { name: "Suspend" }).nth(1).waitFor();
   await shoot(reports, "administration");
 
-  const admin = await signIn("ada", { viewport: { width: 1100, height: 700 }, colorScheme: "dark" });
+  const admin = await signIn("ada", { viewport: { width: 1100, height: 960 }, colorScheme: "dark" });
   await admin.getByRole("link", { name: "Administration" }).click();
   await admin.getByRole("link", { name: "Cluster" }).click();
   const tea = await bo.open("tea");
