@@ -53,8 +53,12 @@ fn the_upgrade_lets_old_users_sign_in_by_an_address_that_only_they_have() {
         run(&mut world, &envelope(line));
     }
     let find = |world: &World, address: &str| {
-        let found = world.query(Caller::Root, FindCredentials(address.to_owned()));
-        found.answer.unwrap().map(|credentials| credentials.id)
+        let query = FindCredentials {
+            typed: address.to_owned(),
+            only_confirmed: false,
+        };
+        let found = world.query(Caller::Root, query);
+        found.answer.unwrap().first().map(|credentials| credentials.id)
     };
     assert_eq!(find(&world, "ann@a.test"), None);
     run(&mut world, &envelope("raise-version 6"));
