@@ -1881,7 +1881,7 @@ var InviteLinks = class {
   async revoke(id, options = {}) {
     await this.#quorate.delete("/v1/invite-links/{id}", { ...options, path: { id } });
   }
-  /** Returns up to 500 imported people who cannot sign in yet and have no open invitation. Admins only. */
+  /** Returns up to 4000 imported people who cannot sign in yet and have no open invitation. Admins only. */
   async waiting(options = {}) {
     return (await this.#quorate.get("/v1/invite-links/waiting", options)).users;
   }
@@ -2949,6 +2949,10 @@ function applyReaction(message, event, me) {
 function applyReply(message, reply) {
   const isNew = reply.seq > (message.last_reply ?? 0);
   return isNew ? { ...message, replies: message.replies + 1, last_reply: reply.seq } : message;
+}
+function mentionsUser({ mentions, attributes }, me) {
+  const ids = attributes?.mention_ids;
+  return mentions === "room" || !!mentions && !!me && (mentions.includes(me.user) || Array.isArray(ids) && ids.includes(me.id));
 }
 
 // ../sdk/typescript/src/chat/timeline.ts
@@ -4568,8 +4572,8 @@ var Thread = class extends Store {
   #isUnread({ seq, kind, redacted_at }) {
     return seq > this.#read && kind !== "system" && redacted_at === void 0;
   }
-  #mentionsUser({ mentions }) {
-    return mentions !== "room" && (mentions?.includes(this.#context.me().user) ?? false);
+  #mentionsUser(reply) {
+    return reply.mentions !== "room" && mentionsUser(reply, this.#context.me());
   }
   #countReply(reply) {
     const isMine = reply.sender_id === this.#context.me().id;
@@ -5934,6 +5938,12 @@ var Admin = class {
   /** Changes the given values and keeps the others. */
   updatePolicy(change, options = {}) {
     return this.#quorate.patch("/v1/policy", { ...options, body: change });
+  }
+  async linkPreviewsEnabled(options = {}) {
+    return (await this.#quorate.get("/v1/previews", options)).enabled;
+  }
+  async setLinkPreviews(enabled, options = {}) {
+    await this.#quorate.put("/v1/previews", { ...options, body: { enabled } });
   }
   async setGuest(user, guest, options = {}) {
     await this.#quorate.patch("/v1/users/{user}", { ...options, path: { user }, body: { guest } });
@@ -8597,6 +8607,7 @@ export {
   WebhookError,
   callRecordOf,
   leaveForIssuer,
+  mentionsUser,
   operation,
   takeTicket,
   topicOf,
