@@ -95,7 +95,7 @@ pub(super) async fn check_password(
     let from = service.sign_ins.check(context.request.address(), counted);
     let from = from.inspect_err(|error| refused(None, error))?;
 
-    let asked = find(service, user);
+    let asked = FindCredentials(user.to_owned());
     let mut accounts = service.query_as_root(context, asked, Level::Linearizable).await?;
     // A session confirms only with its own user's password.
     accounts.retain(|found| match context.is_anonymous {
@@ -120,14 +120,6 @@ pub(super) async fn check_password(
     // Users sometimes type their password into the name field, so audit the name only if it is a known user's.
     refused(accounts.pop().map(|found| AuditDetail::User(found.user)), &error);
     Err(error)
-}
-
-fn find(service: &Service, typed: &str) -> FindCredentials {
-    FindCredentials {
-        typed: typed.to_owned(),
-        // A stranger could sign up with another person's address, and so detect and block that person's sign-in.
-        only_confirmed: service.accounts.sign_up_open,
-    }
 }
 
 /// Starts a session and returns its token. If `session` is given, extends that session instead and returns no token.

@@ -1,6 +1,5 @@
 //! Tests invite links, default rooms, and the spellings that a sign-in accepts.
 
-use quorate_api::ApiConfig;
 use serde_json::{Value, json};
 
 use crate::harness::{Node, Reply, ask};
@@ -199,14 +198,4 @@ async fn a_name_neither_blocks_nor_reveals_an_address() {
         let body = json!({"user": typed, "password": password});
         assert_eq!(node.post("/v1/sessions", body).await.expect(201).json()["user"], user);
     }
-}
-
-#[tokio::test]
-async fn with_open_sign_up_an_unconfirmed_address_does_not_sign_in() {
-    let mut config = ApiConfig::default();
-    config.accounts.sign_up_open = true;
-    let node = Node::with_fixtures_and(config).await;
-    patch(&node, "ann", json!({"password": "tea", "email": "ann@a.test"})).await;
-    let body = json!({"user": "ann@a.test", "password": "tea"});
-    node.post("/v1/sessions", body).await.expect(401);
 }

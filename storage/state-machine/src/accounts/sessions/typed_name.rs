@@ -13,11 +13,7 @@ const COMPARED_MAX: usize = 64;
 /// Like [`GetCredentials`], for what a user has typed. It returns the account with that name, and then the one with that
 /// address. They can differ, because anybody may take another person's address as a name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FindCredentials {
-    pub typed: String,
-    /// Whether only a confirmed address counts.
-    pub only_confirmed: bool,
-}
+pub struct FindCredentials(pub String);
 
 impl TypedQuery for FindCredentials {
     type Answer = Vec<Credentials>;
@@ -33,11 +29,8 @@ impl TypedQuery for FindCredentials {
     fn answer(&mut self, context: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         let QueryContext { read, who, .. } = context;
         PrivilegedAction::ReadCredentials.only_if(who.is_root())?;
-        let named = by_name(read, &self.typed)?;
-        let addressed = match self.only_confirmed {
-            true => addresses::confirmed_by(read, addresses::hash(&self.typed))?,
-            false => addresses::user_of(read, &self.typed)?,
-        };
+        let named = by_name(read, &self.0)?;
+        let addressed = addresses::user_of(read, &self.0)?;
         let mut found = Vec::new();
         for user in named.into_iter().chain(addressed.filter(|_| addressed != named)) {
             found.extend(GetCredentials::Id(user).answer(context)?);

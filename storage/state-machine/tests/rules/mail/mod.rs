@@ -53,10 +53,7 @@ fn the_upgrade_lets_old_users_sign_in_by_an_address_that_only_they_have() {
         run(&mut world, &envelope(line));
     }
     let find = |world: &World, address: &str| {
-        let query = FindCredentials {
-            typed: address.to_owned(),
-            only_confirmed: false,
-        };
+        let query = FindCredentials(address.to_owned());
         let found = world.query(Caller::Root, query);
         found.answer.unwrap().first().map(|credentials| credentials.id)
     };
