@@ -317,7 +317,9 @@ def test_only_an_unused_account_of_a_person_links(nodes, issuer, fields):
 
 
 def test_a_group_gives_a_room_and_takes_it_away(nodes, issuer, monkeypatch):
-    ok(nodes.root.request("POST", "/v1/rooms", {"room": "payroll", "kind": "group"}))
+    room = {"room": "payroll", "kind": "group"}
+    assert nodes.user("eve").request("POST", "/v1/rooms", room).status_code == 403
+    ok(nodes.root.request("POST", "/v1/rooms", room))
     person = unique("ada")
 
     def has_room(**claims):

@@ -12,6 +12,7 @@ use std::time::Instant;
 
 use crate::admission::budget::Share;
 use crate::admission::metered::{Limited, Metered, Outcome, TooLarge, answer_of, pending};
+use crate::auth::issuers::rooms;
 use crate::checks;
 use crate::context::{Context, Request};
 use crate::error::Error;
@@ -163,6 +164,10 @@ impl Service {
         options: WriteOptions,
         path_and_query: &str,
     ) -> Result<Committed<Done>, Error> {
+        if rooms::is_reserved(&self.issuers, &envelope.command) {
+            let checked = rooms::check_creator(self, &envelope.caller, path_and_query, options.deadline);
+            Box::pin(checked).await?;
+        }
         if self.checks.may_apply(&self.replica, &envelope) {
             Box::pin(checks::run(self, &mut envelope, options.deadline, path_and_query)).await?;
         }

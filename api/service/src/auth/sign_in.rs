@@ -15,7 +15,7 @@ use quorate_state_machine::{
     CheckPasswordToken, Code, Command, CreateSession, ProlongSession, SetPassword, SignInAs, TokenHash, TypedCommand,
 };
 
-use super::issuers::VerifiedToken;
+use super::issuers::{VerifiedToken, rooms};
 use super::{codes, token};
 use crate::context::Context;
 use crate::dispatch::{Committed, Consistency, WriteTerms};
@@ -173,6 +173,7 @@ pub(super) async fn fit_to_cluster(
     context: &Context<'_>,
     command: SignInWithLogin,
 ) -> Result<Command, Error> {
+    rooms::warn_of_missing(service, context, &command.rooms).await;
     let version = service
         .query_as_root(context, GetVersion::default(), Level::Present)
         .await?;

@@ -11,6 +11,7 @@ pub(super) mod fetch;
 mod keys;
 pub(super) mod logout;
 mod options;
+pub(crate) mod rooms;
 
 use std::collections::BTreeMap;
 use std::fmt;
