@@ -64,12 +64,7 @@ pub(super) async fn resolve(
     output: &Output,
 ) -> Result<(Vec<String>, Option<Attributes>), Failure> {
     if names.is_empty() {
-        if let Some(name) = first_name_in(text) {
-            output.warn(
-                "not_notified",
-                &format!("@{name} in the text is no mention: see --notify in the help"),
-            );
-        }
+        warn_of_name(text, output);
         return Ok((Vec::new(), None));
     }
     let found = client.look_up_mentions(room, names).await?;
@@ -83,6 +78,16 @@ pub(super) async fn resolve(
     let attributes = (found.mention_ids.len() > found.mentions.len())
         .then(|| Attributes::from_iter([("mention_ids".to_owned(), json!(found.mention_ids))]));
     Ok((found.mentions, attributes))
+}
+
+/// Warns that a name in the text mentions nobody. Returns whether the text has one.
+pub(super) fn warn_of_name(text: &str, output: &Output) -> bool {
+    let Some(name) = first_name_in(text) else { return false };
+    output.warn(
+        "not_notified",
+        &format!("@{name} in the text is no mention: see --notify in the help"),
+    );
+    true
 }
 
 fn first_name_in(text: &str) -> Option<&str> {

@@ -96,6 +96,7 @@ impl Send {
         let mut line = Vec::new();
         // A failure of standard output must not keep the remaining lines from being sent.
         let mut shown = Ok(());
+        let mut may_warn = self.mention.is_empty() && !self.mention_room && self.notify.is_empty();
         for number in 1_u64.. {
             line.clear();
             let read = lines.read_until(b'\n', &mut line).await;
@@ -110,6 +111,7 @@ impl Send {
                 .map_err(|_| Failure::Usage("the line is not UTF-8".into()).with_hint(hint()))?;
             // Editors on Windows begin a file with a byte order mark.
             let text = text.strip_prefix('\u{feff}').filter(|_| number == 1).unwrap_or(text);
+            may_warn = may_warn && !mentions::warn_of_name(text, output);
             let client_id = self.client_id.as_ref().map(|id| format!("{id}:{number}"));
             let sent = client.post(&self.room, &self.message(text.to_owned(), client_id)).await;
             let sent = sent.map_err(|error| Failure::from(error).with_hint(hint()))?;
