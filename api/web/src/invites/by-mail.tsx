@@ -1,8 +1,11 @@
 import type { NewInviteLink, User } from "@quorate/client";
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
+import { chat } from "../chat.js";
 import { codeOf, links, refusalOf } from "./requests.js";
 import { inviteTexts } from "./texts.js";
+
+const OUTBOX_CHECK_MS = 3000;
 
 interface Properties {
   terms: Omit<NewInviteLink, "uses_max">;
@@ -17,12 +20,42 @@ function addressesIn(text: string): string[] {
   return [...new Set(entries.flatMap((entry) => entry.match(/[^\s<>"]+@[^\s<>"]+/g) ?? entry.trim()))].filter(Boolean);
 }
 
+/** Returns whether the outbox has stopped shrinking. Only admins may read it. */
+function useIsOutboxStuck(hasQueued: boolean): boolean {
+  const [isStuck, setIsStuck] = useState(false);
+  useEffect(() => {
+    if (!hasQueued || chat.me?.role !== "admin") {
+      return undefined;
+    }
+    let before = Infinity;
+    const check = () => {
+      chat.quorate.get("/v1/mail/server").then(
+        ({ unsent }) => {
+          setIsStuck(unsent > 0 && unsent >= before);
+          before = unsent;
+          if (unsent === 0) {
+            clearInterval(timer);
+          }
+        },
+        () => undefined,
+      );
+    };
+    const timer = setInterval(check, OUTBOX_CHECK_MS);
+    check();
+    return () => {
+      clearInterval(timer);
+    };
+  }, [hasQueued]);
+  return hasQueued && isStuck;
+}
+
 export function ByMail({ terms, waiting, onChange }: Properties): VNode {
   const texts = inviteTexts();
   const [typed, setTyped] = useState("");
   const [isBusy, setIsBusy] = useState(false);
   const [sent, setSent] = useState(0);
   const [problems, setProblems] = useState<string[]>([]);
+  const isStuck = useIsOutboxStuck(sent > 0 && !isBusy);
 
   /** Returns the addresses that got no invitation. */
   const send = async (addresses: string[], given: typeof terms) => {
@@ -94,7 +127,7 @@ export function ByMail({ terms, waiting, onChange }: Properties): VNode {
         />
       </label>
       <p class="qr-problem" role="alert">
-        {problems.join("\n")}
+        {(isStuck ? [...problems, texts.stuck] : problems).join("\n")}
       </p>
       <div class="qr-choices">
         <small class="saved" role="status" aria-busy={isBusy}>

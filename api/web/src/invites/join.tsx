@@ -111,6 +111,7 @@ function Join({ token, invite }: { token: string; invite: InvitePreview }): VNod
   return (
     <Card key={me?.id} title={invite.by === undefined ? texts.invited : t.invitedBy(invite.by)} onSubmit={submit}>
       <p>{me ? texts.joinAs(me.user) : invite.user === undefined ? texts.chooseName : texts.imported}</p>
+      {me && invite.email && <p>{texts.meantFor(invite.email)}</p>}
       {invite.rooms.length > 0 && <p>{texts.yourRooms(invite.rooms.join(", "))}</p>}
       {!me && (
         <>

@@ -16,6 +16,11 @@ export function Address({ actions, problem }: { actions: Actions; problem?: stri
   if (!own) {
     return <LoadStatus of={loaded}>{texts.isOff}</LoadStatus>;
   }
+  // Guests may only confirm the address that they have.
+  const isGuest = chat.me?.guest === true;
+  if (isGuest && !own.email) {
+    return <p>{texts.guestHasNone}</p>;
+  }
   const showRefusal = (error: unknown) => {
     const text = refusalText(error, { 400: texts.badAddress, 403: texts.mayNotChange, 409: texts.tooMany });
     if (text === undefined) {
@@ -29,27 +34,30 @@ export function Address({ actions, problem }: { actions: Actions; problem?: stri
         {own.confirmed ? texts.confirmed(own.email ?? "") : !own.pending && texts.unconfirmed}{" "}
         {own.pending && texts.pending(own.pending)}
       </p>
-      <form
-        class="beside"
-        onSubmit={(event) => {
-          event.preventDefault();
-          const email = fieldValue(event.currentTarget, "email");
-          actions.run(() => mail.change(email).then(loaded.reload, showRefusal));
-        }}
-      >
-        <label>
-          {texts.address}
-          <input
-            name="email"
-            type="email"
-            defaultValue={own.pending ?? own.email}
-            required
-            maxLength={254}
-            autocomplete="email"
-          />
-        </label>
-        <button type="submit">{texts.sendLink}</button>
-      </form>
+      {!(isGuest && own.confirmed) && (
+        <form
+          class="beside"
+          onSubmit={(event) => {
+            event.preventDefault();
+            const email = fieldValue(event.currentTarget, "email");
+            actions.run(() => mail.change(email).then(loaded.reload, showRefusal));
+          }}
+        >
+          <label>
+            {texts.address}
+            <input
+              name="email"
+              type="email"
+              defaultValue={own.pending ?? own.email}
+              readOnly={isGuest}
+              required
+              maxLength={254}
+              autocomplete="email"
+            />
+          </label>
+          <button type="submit">{texts.sendLink}</button>
+        </form>
+      )}
       <p class="qr-problem" role="alert">
         {problem}
       </p>

@@ -10,6 +10,7 @@ const en = {
   digests: "Mail me unread mentions and direct messages",
   badAddress: "Enter an address such as ann@example.org.",
   tooMany: "Too many mails were sent. Try again tomorrow.",
+  guestHasNone: "Your guest account has no address. Ask an administrator to add one.",
   mayNotChange: "You may not change this address. Ask an administrator.",
 
   resetPurpose: "Enter the address of your account to get a link for a new password.",
@@ -53,6 +54,7 @@ const en = {
 
 const zh: typeof en = {
   address: "邮箱地址",
+  guestHasNone: "你的访客账号没有邮箱地址，请联系管理员添加。",
   sendLink: "发送链接",
   isOff: "此服务器不发送邮件。",
   confirmed: (email) => `${email} 已验证。`,
