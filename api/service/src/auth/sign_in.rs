@@ -38,7 +38,7 @@ pub struct Typed {
 pub async fn split_code(service: &Service, context: &Context<'_>, user: String, typed: String) -> Result<Typed, Error> {
     // If this node has not learnt of a new factor yet, the sign-in is refused.
     let credentials = service
-        .query_as_root(context, find(service, &user), Level::Present)
+        .query_as_root(context, FindCredentials(user.clone()), Level::Present)
         .await?;
     let (password, code) = codes::split(&typed, credentials.first());
     let (password, code) = (password.to_owned(), code.map(str::to_owned));

@@ -107,6 +107,11 @@ impl TypedQuery for FindNewLinks {
 /// @alice matrix-send 2 m.room.message {"msgtype":"m.text","body":"https://a.example/"}
 /// StoreLinkPreview 2 1 https://a.example/ Encrypted None None None
 /// ---
+/// 1 @6 changed
+/// 2 @7 $2-7-e0
+/// 3 @8 $2-8-e0
+/// 4 @9 $2-9-m1
+/// 5 @9 changed
 ///
 /// # A preview counts towards the writer's bytes.
 /// @alice send lobby https://a.example/
@@ -115,6 +120,11 @@ impl TypedQuery for FindNewLinks {
 /// StoreLinkPreview 1 2 https://a.example/ Within None None None
 /// StoreLinkPreview 1 3 https://a.example/ Beyond None None None
 /// ---
+/// 1 @10 sent lobby seq=2 rev=10 at=0 by=alice
+/// 2 @11 sent lobby seq=3 rev=11 at=0 by=alice
+/// 3 @12 policy preset=None guest_issuers=[] rev=12
+/// 4 @13 changed
+/// 5 @13 refused RateLimited cause=quota wait_s=86400: you have reached the limit on bytes of messages and files, which is 30 a day: try again in 86400 s
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct StoreLinkPreview {
