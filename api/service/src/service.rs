@@ -145,7 +145,7 @@ impl Service {
             closing,
         });
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            runtime.spawn(presence::run(Arc::downgrade(&service)));
+            runtime.spawn(presence::task(&service));
             runtime.spawn(crate::scheduled::run(Arc::downgrade(&service)));
             runtime.spawn(cut_off::run(Arc::downgrade(&service)));
             runtime.spawn(push::sender::run(Arc::downgrade(&service.push)));

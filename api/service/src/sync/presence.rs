@@ -527,12 +527,17 @@ pub async fn find(
     Ok(found)
 }
 
-/// Handles gossip and announces this node's users until the node shuts down.
-pub(crate) async fn run(service: Weak<Service>) {
-    let Some(first) = service.upgrade() else { return };
-    let (mut others, mut own) = (first.replica.whispers(), first.presence.loopback.subscribe());
-    let closing = first.closing.clone();
-    drop(first);
+/// Returns the task that handles gossip and announces this node's users until the node shuts down. It also gets the gossip
+/// that comes before it first runs.
+pub(crate) fn task(service: &Arc<Service>) -> impl Future<Output = ()> + use<> {
+    let (others, own) = (service.replica.whispers(), service.presence.loopback.subscribe());
+    run(Arc::downgrade(service), others, own)
+}
+
+async fn run(service: Weak<Service>, mut others: broadcast::Receiver<Bytes>, mut own: broadcast::Receiver<Bytes>) {
+    let Some(closing) = service.upgrade().map(|service| service.closing.clone()) else {
+        return;
+    };
     let mut look = tokio::time::interval(SWEEP_INTERVAL);
     let mut said = Instant::now();
     loop {
