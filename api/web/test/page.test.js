@@ -244,7 +244,7 @@ test("on a phone, in Chinese and dark mode: one pane at a time, with a way back"
   await checkAccessibility(page);
   await message.getByRole("link", { name: "在话题中回复" }).tap();
   await page.getByRole("textbox", { name: "在话题中回复" }).fill("我来！");
-  await page.getByRole("button", { name: "发送" }).tap();
+  await page.getByRole("button", { name: "发送", exact: true }).tap();
   await page.getByRole("complementary", { name: "话题" }).getByText("我来！").waitFor();
   assert.ok(await isNarrow());
   await page.getByRole("link", { name: "关闭" }).tap();

@@ -254,7 +254,7 @@ test("on a phone: rules are saved and apply to the open page, and a failure to s
   const page = await open(t, dora, undefined, { ...PHONE, timezoneId: "Asia/Shanghai" });
   const save = async () => {
     await page.getByRole("button", { name: "保存" }).tap();
-    await page.getByText("已保存").waitFor();
+    await page.getByText("已保存，").waitFor();
     return dora.notifications.rules();
   };
   await page.getByLabel("页面关闭后").tap();

@@ -58,7 +58,7 @@ test("a report goes from a member to a moderator to a ban, by keyboard, at 360 p
   await hasFocus(reporter.getByRole("textbox"));
   await reporter.keyboard.press("Shift+Tab");
   await reach(button(reporter, "更多"));
-  assert.deepEqual(await itemsOf(reporter), ["引用", "复制链接", "保存消息", "举报", "屏蔽 广告"]);
+  assert.deepEqual(await itemsOf(reporter), ["引用", "复制链接", "标为未读", "保存消息", "举报", "屏蔽 广告"]);
   await checkAppearance(reporter, "message-menu");
   await reachItem(reporter, "举报");
   await hasFocus(reporter.getByLabel("举报原因"));
