@@ -185,6 +185,9 @@ class Writes:
         if self.through_v1():
             self.request([mark], "PUT", f"{v1(room, target)}/reactions/{mark.word}")
         else:
+            if not room.shows(user, target.at, target.at):
+                # The node treats a message outside the user's stays as unknown, and stores an event that stands alone.
+                mark.parent, mark.optional = None, True
             self.send_event(mark, "m.reaction", related("m.annotation", target.event, key=mark.word))
 
     def signal(self, user, room):
