@@ -13,6 +13,8 @@ pub mod oidc;
 pub mod origins;
 pub mod passkeys;
 pub mod password;
+#[doc(hidden)]
+pub mod refresh;
 pub mod revocation;
 mod sealed;
 pub mod sign_in;

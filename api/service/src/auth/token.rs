@@ -15,6 +15,7 @@ const PASSWORD_PREFIX: &str = "qpt_";
 const INVITE_PREFIX: &str = "qil_";
 const INCOMING_PREFIX: &str = "qih_";
 const MAIL_PREFIX: &str = "qml_";
+const REFRESH_PREFIX: &str = "qrt_";
 const BYTES: usize = 32;
 
 /// Generates a session token.
@@ -51,6 +52,24 @@ pub(crate) fn for_mail() -> String {
     with_prefix(MAIL_PREFIX)
 }
 
+/// Generates an access token and a refresh token. Both end with the key of their session, which is no secret. So a node
+/// can tell whether the client's device still exists, even after the tokens were forgotten.
+pub(super) fn pair_for(session: TokenHash) -> (String, String) {
+    let generate = |prefix| format!("{}{}", with_prefix(prefix), hex::encode(session.0));
+    (generate(PREFIX), generate(REFRESH_PREFIX))
+}
+
+/// Returns the key of the session that an access or refresh token names. It does not verify the token.
+#[doc(hidden)]
+pub fn claimed_session(token: &str) -> Option<TokenHash> {
+    let digits = token
+        .strip_prefix(PREFIX)
+        .or_else(|| token.strip_prefix(REFRESH_PREFIX))?;
+    let mut key = [0; BYTES];
+    hex::decode_to_slice(digits.get(2 * BYTES..)?, &mut key).ok()?;
+    Some(TokenHash(key))
+}
+
 fn with_prefix(prefix: &str) -> String {
     format!("{prefix}{}", hex::encode(rand::random::<[u8; BYTES]>()))
 }
@@ -60,7 +79,8 @@ pub fn is_session_token(token: &str) -> bool {
     token
         .strip_prefix(PREFIX)
         .or_else(|| token.strip_prefix(KEY_PREFIX))
-        .is_some_and(|hex| hex.len() == 2 * BYTES && hex.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f')))
+        .filter(|hex| [2 * BYTES, 4 * BYTES].contains(&hex.len()))
+        .is_some_and(|hex| hex.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f')))
 }
 
 /// Returns the hash that identifies the token in the log and the state.

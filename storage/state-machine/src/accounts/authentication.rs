@@ -1,6 +1,6 @@
 //! Finds the user behind a request, and gives them their rights.
 
-use crate::accounts::sessions::row::SessionRow;
+use crate::accounts::sessions::refresh;
 use crate::accounts::{confirmation, suspensions};
 use crate::engine::command::Caller;
 use crate::engine::prelude::*;
@@ -35,15 +35,15 @@ impl<V: View + ?Sized> Reader<'_, V> {
         now_ms: u64,
         signs_out: bool,
     ) -> Result<AuthenticatedCaller, Stop> {
-        let row: Option<SessionRow> = self.row(at::Session { token })?;
-        let Some(session) =
-            row.filter(|session| session.expires_ms > now_ms || (signs_out && session.ends_ms() > now_ms))
+        let found = refresh::find(self, token, now_ms)?;
+        let Some((token, session)) =
+            found.filter(|(_, session)| session.expires_ms > now_ms || (signs_out && session.ends_ms() > now_ms))
         else {
             return Err(Refusal::NoSession.into());
         };
         // The user exists, because deleting a user ends their sessions.
         let mut user = ResolvedUser::of(session.user, self.user(session.user)?);
-        if confirmation::lacks_required_factor(self, &session, user.role)? {
+        if session.rotation.0.client.is_some() || confirmation::lacks_required_factor(self, &session, user.role)? {
             user.role = UserRole::User;
         }
         if !signs_out {

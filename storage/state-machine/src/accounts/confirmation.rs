@@ -207,7 +207,7 @@ pub(crate) fn explain<V: View + ?Sized>(
         Refusal::OnlyRoot { .. } | Refusal::OnlySelfOrAdmin { .. } | Refusal::BusForbidden
     );
     if let (true, Caller::Session(token)) = (is_for_admins, caller)
-        && let Some(session) = read.row(at::Session { token: *token })?
+        && let Some((_, session)) = sessions::refresh::find(read, *token, 0)?
         && lacks_required_factor(read, &session, read.user(session.user)?.role.0)?
     {
         return Ok(Refusal::Account(AccountRefusal::AdminNeedsFactor));
@@ -244,7 +244,9 @@ fn is_bound<V: View + ?Sized>(
     let is_strict = policy::current(read)?.strict_grants.0;
     if let Some((token, _)) = who.session.filter(|_| who.id == user)
         && let Some(session) = read.row(at::Session { token })?
-        && (session.service.0.is_some() || (is_strict && session.grantor.0.is_some()))
+        && (session.service.0.is_some()
+            || session.rotation.0.client.is_some()
+            || (is_strict && session.grantor.0.is_some()))
     {
         return Ok(true);
     }

@@ -9,6 +9,8 @@
 //! - Every session ends through `end`, which removes its rows and wakes its watchers, such as open streams.
 
 mod lifecycle;
+#[doc(hidden)]
+pub mod refresh;
 pub(crate) mod row;
 #[doc(hidden)]
 pub mod typed_name;

@@ -19,6 +19,7 @@ use crate::accounts::mail::sign_up::SignUp;
 use crate::accounts::one_time::KeepSignInKey;
 use crate::accounts::password_reset::{AllowPassword, SetPassword};
 use crate::accounts::proofs::{CountGuess, SignInWithFactor};
+use crate::accounts::sessions::refresh::{NoteAccessToken, RefreshSession};
 use crate::accounts::sessions::{CreateSession, EndOneSession, EndSession, OpenSession};
 use crate::accounts::suspensions::SuspendUser;
 use crate::accounts::user_data::PutData;
@@ -462,6 +463,10 @@ commands! {
     Unsubscribe -> Changed, once;
     #[doc(hidden)]
     SignUp -> User, keyed;
+    #[doc(hidden)]
+    RefreshSession -> SessionCreated, once;
+    #[doc(hidden)]
+    NoteAccessToken -> Changed, once;
 }
 
 impl Command {

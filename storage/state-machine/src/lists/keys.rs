@@ -36,6 +36,7 @@ use crate::accounts::mail::server::MailServerRow;
 use crate::accounts::one_time::{SignInKey as SignInKeyRow, UsedExpiryRow, UsedRow};
 use crate::accounts::password_reset::PasswordTokenRow;
 use crate::accounts::retained::RetainedNameRow;
+use crate::accounts::sessions::refresh::AccessTokenRow;
 use crate::accounts::sessions::row::{SessionRow, UserSessionRow};
 use crate::accounts::suspensions::{SuspensionEndRow, SuspensionRow};
 use crate::accounts::user_data::{DataKeysRow, DataRow};
@@ -394,6 +395,9 @@ keys! {
     /// The sessions that end with a login at an issuer.
     #[doc(hidden)]
     LoginSession { login: TokenHash, began: Revision } = 0x6d, LoginSessionRow = 15, Nothing;
+    /// An access token of a session that is refreshed.
+    #[doc(hidden)]
+    AccessToken { token: TokenHash } = 0x7d, AccessTokenRow = 15, Nothing;
     /// The key that encrypts the challenges and tickets of sign-ins.
     SignInKey {} = 0xc6, SignInKeyRow = 247, Nothing;
     /// A challenge or a ticket that has been used.

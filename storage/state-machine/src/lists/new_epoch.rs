@@ -149,6 +149,7 @@ impl NewEpoch {
             KeyGroup::all::<at::GrantedSession>(),
             KeyGroup::all::<at::ServiceSession>(),
             KeyGroup::all::<at::LoginSession>(),
+            KeyGroup::all::<at::AccessToken>(),
             KeyGroup::all::<at::PasswordToken>(),
             KeyGroup::all::<at::InviteLink>(),
             KeyGroup::all::<at::SignInKey>(),

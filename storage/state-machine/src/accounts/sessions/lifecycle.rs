@@ -1,5 +1,6 @@
 //! Begins, prolongs and ends sessions, for all commands that sign a user in or out.
 
+use super::refresh;
 use crate::accounts::bot_keys::USER_KEYS_MAX;
 use crate::accounts::grants::{self, GrantedSessionRow};
 use crate::accounts::refusal::AccountRefusal;
@@ -43,8 +44,14 @@ impl SessionRow {
     fn timer_ms(&self) -> u64 {
         match self.terms.0.is_kept_for_push {
             true => self.ends_ms(),
-            false => self.expires_ms,
+            false => self.expires_ms.min(self.rotation.0.next_expiry_ms().unwrap_or(NEVER)),
         }
+    }
+
+    /// Moves the expiry to this time, or to the session's latest end. Never shortens the session.
+    fn extend_to(&mut self, at_ms: u64) {
+        let latest_ms = self.rotation.0.latest_end_ms.unwrap_or(NEVER);
+        self.expires_ms = self.expires_ms.max(at_ms.min(latest_ms));
     }
 }
 
@@ -91,9 +98,7 @@ pub(crate) fn begin<V: View>(
     }
     suspensions::check(&context.read(), &ResolvedUser::of(user, account), context.now_ms())?;
     context.check_conditions(None)?;
-    if context.read().row(at::Session { token })?.is_some() {
-        return Err(Refusal::TokenUsed.into());
-    }
+    refresh::check_unused(context, token)?;
     if !terms.is_key {
         make_room(context, user)?;
     }
@@ -117,6 +122,7 @@ pub(crate) fn begin<V: View>(
         terms: Since(terms),
         service: Since(service),
         logins: Since::default(),
+        rotation: Since::default(),
     };
     if let Some(admin) = session.grantor.0 {
         context.put(at::GrantedSession { admin, began }, &GrantedSessionRow { user });
@@ -187,36 +193,39 @@ pub(crate) fn prolong<V: View>(
     name: String,
     ttl_ms: u64,
 ) -> Result<Applied<SessionCreated>, Stop> {
-    let (session, now_ms) = (require_valid(context, token)?, context.now_ms());
+    let (mut session, now_ms) = (require_valid(context, token)?, context.now_ms());
     if session.terms.0.is_key {
         return Err(AccountRefusal::AskedWithKey.into());
     }
-    let expires_ms = session.expires_ms.max(now_ms.saturating_add(ttl_ms));
-    if expires_ms > session.expires_ms {
+    let (before_ms, timer_ms) = (session.expires_ms, session.timer_ms());
+    session.extend_to(now_ms.saturating_add(ttl_ms));
+    if session.expires_ms > before_ms {
         let user = session.user;
         let what = Expiring::Session(user, session.began);
-        timers::unset(context, session.expires_ms, what);
-        timers::set(context, expires_ms, what)?;
-        context.put(at::Session { token }, &SessionRow { expires_ms, ..session });
+        timers::unset(context, timer_ms, what);
+        timers::set(context, session.timer_ms(), what)?;
+        context.put(at::Session { token }, &session);
         context.touch(Touched::Session { user });
     }
     Ok(Applied::new(SessionCreated {
         user: name,
-        expires_at_ms: context.wall_ms.saturating_add(expires_ms - now_ms),
+        expires_at_ms: context.wall_ms.saturating_add(session.expires_ms - now_ms),
     }))
 }
 
 /// Like [`prolong`], but takes no revision.
 pub(crate) fn renew<V: View>(context: &mut Context<'_, V>, token: TokenHash, ttl_ms: u64) -> Result<(), Stop> {
-    let session = require_valid(context, token)?;
-    let expires_ms = session.expires_ms.max(context.now_ms().saturating_add(ttl_ms));
-    timers::reschedule(
-        context,
-        session.expires_ms,
-        expires_ms,
-        Expiring::Session(session.user, session.began),
-    )?;
-    context.put_invisible(at::Session { token }, &SessionRow { expires_ms, ..session });
+    let mut session = require_valid(context, token)?;
+    session.extend_to(context.now_ms().saturating_add(ttl_ms));
+    store(context, token, &session)
+}
+
+/// Stores a changed session and moves its timer. Takes no revision.
+pub(super) fn store<V: View>(context: &mut Context<'_, V>, token: TokenHash, session: &SessionRow) -> Result<(), Stop> {
+    let before_ms = context.read().require(at::Session { token })?.timer_ms();
+    let what = Expiring::Session(session.user, session.began);
+    timers::reschedule(context, before_ms, session.timer_ms(), what)?;
+    context.put_invisible(at::Session { token }, session);
     Ok(())
 }
 
@@ -246,10 +255,16 @@ pub(crate) fn change<V: View>(
 
 /// Wakes the watchers of all of the user's sessions, so that their streams check the caller again.
 pub(crate) fn wake_all<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
-    for (_, token) in sessions_of(&context.read(), user)? {
-        context.wake(Topic::Session(token));
+    for (token, session) in rows_of(&context.read(), user)? {
+        wake(context, token, &session);
     }
     Ok(())
+}
+
+fn wake<V: View>(context: &mut Context<'_, V>, key: TokenHash, session: &SessionRow) {
+    for token in session.rotation.0.access_tokens().chain([key]) {
+        context.wake(Topic::Session(token));
+    }
 }
 
 /// Ends all of the user's sessions. With `KeepSession::Own`, keeps the session of the current request.
@@ -278,6 +293,9 @@ pub(crate) fn time_out<V: View>(context: &mut Context<'_, V>, user: UserId, bega
     let read = context.read();
     let UserSessionRow { token } = read.require(at::UserSession { user, began })?;
     let mut session: SessionRow = read.require(at::Session { token })?;
+    if session.expires_ms > context.now_ms() {
+        return refresh::time_out(context, token, session);
+    }
     if session.ends_ms() <= context.now_ms() || !devices::has_device_of_session(&read, user, began)? {
         return end(context, user, began, token);
     }
@@ -287,7 +305,7 @@ pub(crate) fn time_out<V: View>(context: &mut Context<'_, V>, user: UserId, bega
     timers::set(context, session.timer_ms(), what)?;
     context.put(at::Session { token }, &session);
     context.touch(Touched::Session { user });
-    context.wake(Topic::Session(token));
+    wake(context, token, &session);
     Ok(())
 }
 
@@ -335,6 +353,9 @@ pub(super) fn end<V: View>(
     }
     if let Some(service) = session.service.0 {
         context.delete(at::ServiceSession { service, began });
+    }
+    for access in session.rotation.0.access_tokens() {
+        refresh::revoke(context, access);
     }
     for &login in &session.logins.0 {
         context.delete_invisible(at::LoginSession { login, began });

@@ -2,6 +2,7 @@
 
 use crate::accounts::grants::Grantor;
 use crate::accounts::sessions::SessionTerms;
+use crate::accounts::sessions::refresh::Rotation;
 use crate::engine::prelude::*;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -19,6 +20,7 @@ pub(crate) struct SessionRow {
     pub(crate) service: Since<6, Option<TokenHash>>,
     /// See [`crate::accounts::issuers::logout`].
     pub(crate) logins: Since<6, Vec<TokenHash>>,
+    pub(crate) rotation: Since<6, Rotation>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

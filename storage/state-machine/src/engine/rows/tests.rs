@@ -999,6 +999,7 @@ fn sessions() {
             terms: Since::default(),
             service: Since::default(),
             logins: Since::default(),
+            rotation: Since::default(),
         },
         "210101fb2c010101640203",
     );

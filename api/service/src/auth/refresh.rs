@@ -1,0 +1,83 @@
+//! Makes and exchanges the tokens of sessions that are refreshed. Each function takes an anonymous context.
+
+use std::time::SystemTime;
+
+use quorate_state_machine::TokenHash;
+use quorate_state_machine::accounts::sessions::refresh::{HasToken, NewPair, RefreshSession};
+
+use super::{sealed, token};
+use crate::context::Context;
+use crate::dispatch::WriteTerms;
+use crate::error::Error;
+use crate::replica::Level;
+use crate::service::Service;
+
+/// The lifetime of an access token, unless sessions last less than twice as long.
+const ACCESS_TTL_MS: u64 = 15 * 60 * 1000;
+
+#[derive(Clone)]
+pub struct Tokens {
+    pub access: String,
+    pub refresh: String,
+    pub expires_in_ms: u64,
+}
+
+impl Tokens {
+    /// Generates a pair for the session with this key.
+    pub fn new(service: &Service, session: TokenHash) -> Self {
+        let (access, refresh) = token::pair_for(session);
+        let expires_in_ms = ACCESS_TTL_MS.min(service.accounts.session_ttl_ms / 2);
+        Self {
+            access,
+            refresh,
+            expires_in_ms,
+        }
+    }
+
+    pub fn hashed(&self) -> NewPair {
+        NewPair {
+            access: token::hash(&self.access),
+            refresh: token::hash(&self.refresh),
+            ttl_ms: self.expires_in_ms,
+        }
+    }
+}
+
+/// Exchanges a refresh token for a new pair. `client_id` must name the OAuth client that got the token, if one did.
+pub async fn exchange(
+    service: &Service,
+    context: &Context<'_>,
+    terms: WriteTerms,
+    refresh_token: &str,
+    client_id: Option<&str>,
+) -> Result<Tokens, Error> {
+    // The read keeps made-up tokens out of the log.
+    let session = session_of(service, context, refresh_token).await?;
+    let session = session.ok_or_else(|| Error::unauthenticated("the refresh token is invalid, used or expired"))?;
+    service.sign_ins.check_proven(&["refresh", &hex::encode(session.0)])?;
+    let mut tokens = Tokens::new(service, session);
+    let command = RefreshSession {
+        session,
+        shown: Some(token::hash(refresh_token)),
+        client: client_id.map(token::hash),
+        pair: tokens.hashed(),
+    };
+    let committed = service.write(context, terms, command.into()).await?;
+    let ends_at_ms = committed.into_typed::<RefreshSession>()?.result.expires_at_ms;
+    let left_ms = ends_at_ms.saturating_sub(1000 * sealed::seconds(SystemTime::now()));
+    tokens.expires_in_ms = tokens.expires_in_ms.min(left_ms);
+    Ok(tokens)
+}
+
+/// Returns the key of the session that has this access or refresh token. An expired access token counts.
+pub async fn session_of(service: &Service, context: &Context<'_>, shown: &str) -> Result<Option<TokenHash>, Error> {
+    let Some(session) = token::claimed_session(shown) else {
+        return Ok(None);
+    };
+    let asked = HasToken {
+        session,
+        token: token::hash(shown),
+    };
+    let has_token = service.query_as_root(context, asked, Level::Linearizable).await?;
+    Ok(has_token.then_some(session))
+}

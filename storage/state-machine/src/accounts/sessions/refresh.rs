@@ -1,0 +1,256 @@
+//! Sessions whose client holds a short-lived access token and a refresh token.
+//!
+//! The node forgets the token with which such a session began. Its hash remains the session's key, so a refresh changes
+//! nothing that belongs to the session. A refresh token works until a newer pair is used, because an answer can be lost.
+
+use super::lifecycle::{require_valid, store};
+use super::row::SessionRow;
+use crate::accounts::one_time::check_root;
+use crate::engine::apply::SessionCreated;
+use crate::engine::prelude::*;
+use crate::lists::events::Topic;
+
+/// The cluster version that brings refresh tokens.
+pub const REFRESH_TOKENS: u32 = 6;
+/// The maximum number of a session's pairs. A further one replaces the oldest, except the one that asked for it.
+const PAIRS_MAX: usize = 4;
+
+/// The key of the session that an access token opens.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct AccessTokenRow(TokenHash);
+
+/// The tokens of a session. It is empty if the session has no refresh token.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub(crate) struct Rotation {
+    pairs: Vec<Pair>,
+    /// The hash of the id of the OAuth client that got the tokens. Such a session has only a plain user's rights.
+    pub(crate) client: Option<TokenHash>,
+    /// The time on the replicated clock beyond which nothing prolongs the session.
+    pub(crate) latest_end_ms: Option<u64>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+struct Pair {
+    access: TokenHash,
+    /// When the access token expires. `None` once the streams that it opened have been told of that.
+    expires_ms: Option<u64>,
+    /// `None` once a newer pair has been used.
+    refresh: Option<TokenHash>,
+    is_used: bool,
+}
+
+impl Rotation {
+    pub(super) fn next_expiry_ms(&self) -> Option<u64> {
+        self.pairs.iter().filter_map(|pair| pair.expires_ms).min()
+    }
+
+    pub(super) fn access_tokens(&self) -> impl Iterator<Item = TokenHash> {
+        self.pairs.iter().map(|pair| pair.access)
+    }
+
+    /// Revokes all other refresh tokens at the first use of a pair.
+    fn note_use(&mut self, access: TokenHash) {
+        if self.pairs.iter().any(|pair| pair.access == access && !pair.is_used) {
+            for pair in &mut self.pairs {
+                pair.is_used = true;
+                pair.refresh = pair.refresh.filter(|_| pair.access == access);
+            }
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct NewPair {
+    pub access: TokenHash,
+    pub refresh: TokenHash,
+    /// The lifetime of the access token.
+    pub ttl_ms: u64,
+}
+
+/// Gives a session a new pair of tokens. Root only, and safe to repeat. The answer says when the session ends.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct RefreshSession {
+    pub session: TokenHash,
+    /// The refresh token that the client has shown. `None` for the first pair.
+    pub shown: Option<TokenHash>,
+    /// The hash of the id of the OAuth client that asks.
+    pub client: Option<TokenHash>,
+    pub pair: NewPair,
+}
+
+impl Rules for RefreshSession {
+    const PROPERTIES: Properties = Properties::new(REFRESH_TOKENS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
+        check_root(&context.caller)?;
+        context.check_conditions(None)?;
+        let mut session = require_valid(context, self.session)?;
+        let left_ms = session.expires_ms - context.now_ms();
+        let answer = Applied::new(SessionCreated {
+            user: context.read().user(session.user)?.name,
+            expires_at_ms: context.wall_ms.saturating_add(left_ms),
+        });
+        let rotation = &mut session.rotation.0;
+        if rotation.access_tokens().any(|access| access == self.pair.access) {
+            return Ok(answer);
+        }
+        let Some(shown) = self.shown else {
+            start(context, self.session, self.pair, self.client, None)?;
+            return Ok(answer);
+        };
+        let asker = rotation.pairs.iter().find(|pair| pair.refresh == Some(shown));
+        let asker = asker.filter(|_| rotation.client == self.client);
+        let asker = asker.ok_or(Refusal::NoSession)?.access;
+        rotation.note_use(asker);
+        if rotation.pairs.len() >= PAIRS_MAX {
+            let oldest = usize::from(rotation.pairs[0].access == asker);
+            revoke(context, rotation.pairs.remove(oldest).access);
+        }
+        add(context, self.session, session, self.pair)?;
+        Ok(answer)
+    }
+}
+
+/// Records that a request with this access token has succeeded. Root only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct NoteAccessToken(pub TokenHash);
+
+impl Rules for NoteAccessToken {
+    const PROPERTIES: Properties = Properties::new(REFRESH_TOKENS, Guests::Refused).frees_space();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        check_root(&context.caller)?;
+        context.check_conditions(None)?;
+        let (token, mut session) = find(&context.read(), self.0, context.now_ms())?.ok_or(Refusal::NoSession)?;
+        session.rotation.0.note_use(self.0);
+        context.put_invisible(at::Session { token }, &session);
+        Ok(Applied::new(Changed))
+    }
+}
+
+/// Returns whether `token` is one of the session's access or refresh tokens. An expired access token counts. Root only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct HasToken {
+    pub session: TokenHash,
+    pub token: TokenHash,
+}
+
+impl TypedQuery for HasToken {
+    type Answer = bool;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<bool, Stop> {
+        check_root(who)?;
+        let has_token = |pair: &Pair| pair.access == self.token || pair.refresh == Some(self.token);
+        let session = read.row(at::Session { token: self.session })?;
+        Ok(session.is_some_and(|session| session.rotation.0.pairs.iter().any(has_token)))
+    }
+}
+
+/// Gives a session that has just begun its first pair. See [`Rotation`] for the other arguments.
+pub(crate) fn start<V: View>(
+    context: &mut Context<'_, V>,
+    key: TokenHash,
+    pair: NewPair,
+    client: Option<TokenHash>,
+    latest_end_ms: Option<u64>,
+) -> Result<(), Stop> {
+    let mut session = require_valid(context, key)?;
+    if session.terms.0.is_key || !session.rotation.0.pairs.is_empty() {
+        return Err(Refusal::TokenUsed.into());
+    }
+    (session.rotation.0.client, session.rotation.0.latest_end_ms) = (client, latest_end_ms);
+    session.expires_ms = session.expires_ms.min(latest_end_ms.unwrap_or(u64::MAX));
+    add(context, key, session, pair)
+}
+
+fn add<V: View>(
+    context: &mut Context<'_, V>,
+    key: TokenHash,
+    mut session: SessionRow,
+    new: NewPair,
+) -> Result<(), Stop> {
+    check_unused(context, new.access)?;
+    session.rotation.0.pairs.push(Pair {
+        access: new.access,
+        expires_ms: Some(context.now_ms().saturating_add(new.ttl_ms)),
+        refresh: Some(new.refresh),
+        is_used: false,
+    });
+    context.put_invisible(at::AccessToken { token: new.access }, &AccessTokenRow(key));
+    store(context, key, &session)
+}
+
+/// Refuses a token that belongs to a session, or to a device whose session has expired.
+pub(super) fn check_unused<V: View>(context: &Context<'_, V>, token: TokenHash) -> Result<(), Stop> {
+    let read = context.read();
+    let is_used = read.row(at::Session { token })?.is_some()
+        || (context.version >= REFRESH_TOKENS
+            && (read.row(at::AccessToken { token })?.is_some() || read.row(at::DeviceToken { token })?.is_some()));
+    match is_used {
+        true => Err(Refusal::TokenUsed.into()),
+        false => Ok(()),
+    }
+}
+
+/// Returns the key and the row of the session that a request's token stands for. The session may have expired.
+pub(crate) fn find<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    token: TokenHash,
+    now_ms: u64,
+) -> Result<Option<(TokenHash, SessionRow)>, Fatal> {
+    if let Some(session) = read.row(at::Session { token })? {
+        return Ok(Some((token, session)));
+    }
+    let Some(AccessTokenRow(key)) = read.row(at::AccessToken { token })? else {
+        return Ok(None);
+    };
+    let session = read.require(at::Session { token: key })?;
+    let opens = |pair: &Pair| pair.access == token && pair.expires_ms > Some(now_ms);
+    let is_valid = session.rotation.0.pairs.iter().any(opens);
+    Ok(is_valid.then_some((key, session)))
+}
+
+/// Ends the streams of the access tokens that have expired.
+pub(super) fn time_out<V: View>(
+    context: &mut Context<'_, V>,
+    key: TokenHash,
+    mut session: SessionRow,
+) -> Result<(), Stop> {
+    for pair in &mut session.rotation.0.pairs {
+        if pair.expires_ms.take_if(|at_ms| *at_ms <= context.now_ms()).is_some() {
+            context.wake(Topic::Session(pair.access));
+        }
+    }
+    store(context, key, &session)
+}
+
+pub(super) fn revoke<V: View>(context: &mut Context<'_, V>, token: TokenHash) {
+    context.delete_invisible(at::AccessToken { token });
+    context.wake(Topic::Session(token));
+}
