@@ -8,16 +8,18 @@ use quorate_service::Service;
 use quorate_service::admission::concurrency::Class;
 use quorate_service::replica::Level;
 use quorate_state_machine::Caller;
-use quorate_state_machine::matrix::GetMatrix;
+use quorate_state_machine::matrix::{GetMatrix, RoomIndex};
 
 use crate::app_services::AppServices;
 use crate::error::Error;
 use crate::sync::devices::SyncNotes;
+use crate::sync::indexing::INDEXED_ROOMS_MIN;
 use crate::sync::notifier::Notifier;
 
 pub(crate) struct App {
     pub(crate) service: Arc<Service>,
     pub(crate) notifier: Arc<Notifier>,
+    pub(crate) room_index: Arc<RoomIndex>,
     pub(crate) sync_notes: SyncNotes,
     pub(crate) app_services: AppServices,
     /// Set once this node has seen that the API is ready. It never changes.
@@ -29,6 +31,7 @@ impl App {
         Self {
             service,
             notifier: Arc::default(),
+            room_index: Arc::new(RoomIndex::new(INDEXED_ROOMS_MIN)),
             sync_notes: SyncNotes::default(),
             app_services: AppServices::default(),
             server_name: OnceLock::new(),

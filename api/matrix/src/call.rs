@@ -303,7 +303,8 @@ impl Call<'_> {
         is_long: bool,
         read: &Reading<'_, ()>,
     ) -> Result<(), Error> {
-        self.query(context, level, || ReadMatrix::new(is_long, read)).await
+        let question = || ReadMatrix::new(is_long, read).with_index(self.app.room_index.clone());
+        self.query(context, level, question).await
     }
 
     pub(crate) async fn write<C: TypedCommand>(&self, command: C) -> Result<C::Answer, Error> {

@@ -199,6 +199,7 @@ pub fn router(service: Arc<Service>) -> Router {
     }
     let app = Arc::new(App::new(service));
     tokio::spawn(leader::run(Arc::downgrade(&app)));
+    tokio::spawn(sync::indexing::run(Arc::downgrade(&app)));
     routes.into_iter().fold(Router::new(), |router, (path, endpoints)| {
         let route = Arc::new((Arc::clone(&app), path.clone(), endpoints));
         router.route(

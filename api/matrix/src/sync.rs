@@ -5,6 +5,7 @@
 
 pub(crate) mod account_data;
 pub(crate) mod devices;
+pub(crate) mod indexing;
 mod long_poll;
 pub(crate) mod notifier;
 pub(crate) mod presence;

@@ -56,6 +56,8 @@ pub use self::push_rules::EditPushRule;
 pub use self::pushers::{EditPusher, Pusher};
 #[doc(hidden)]
 pub use self::read::export::{ListMatrixData, MatrixData};
+#[doc(hidden)]
+pub use self::read::room_list::{ListedRoom, RoomFacts, RoomIndex};
 pub use self::read::{
     Activity, ActivityPage, Change, Device, DeviceLists, DeviceState, Event, EventPage, FollowChanges, Hint, Inbox,
     OwnMembership, Profile, PublicRoom, ReadMatrix, RoomView, SignInMethods, Snapshot, StateScope, ToDeviceMessage,

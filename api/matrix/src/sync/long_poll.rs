@@ -103,9 +103,7 @@ impl<'a> LongPoll<'a> {
                     () = service.cut_off() => return Err(Error::unavailable("this replica has lost contact with the cluster")),
                 },
             };
-            if self.call.param("set_presence") != Some("offline") {
-                service.announce_presence(self.user, None);
-            }
+            self.announce();
             let known = loop {
                 match self
                     .call
@@ -132,6 +130,14 @@ impl<'a> LongPoll<'a> {
         }
     }
 
+    /// Announces the user's presence.
+    pub(super) fn announce(&self) {
+        let service = self.call.service;
+        if self.call.param("set_presence") != Some("offline") {
+            service.announce_presence(self.user, None);
+        }
+    }
+
     /// Makes the notifier track the user. It must know the user before the rooms are read, so that it misses no join.
     async fn listen(&self) -> Result<(), Error> {
         let (call, notifier) = (self.call, &self.call.app.notifier);
@@ -143,6 +149,16 @@ impl<'a> LongPoll<'a> {
 }
 
 impl Changes {
+    /// Returns the changes for a request that has no token, and that has not asked the notifier.
+    pub(super) fn first() -> Self {
+        Self {
+            hint: None,
+            typing: BTreeMap::new(),
+            typists: BTreeMap::new(),
+            is_last: true,
+        }
+    }
+
     /// Lets the answer of the client's own write arrive before this sync, unless the sync has no time left.
     pub(super) async fn wait_for_own_write(&self) {
         if !self.is_last {

@@ -83,6 +83,11 @@ impl Notifier {
         Some(Known { hint, typing, woken })
     }
 
+    /// Returns the names of those who are typing in these rooms.
+    pub(super) fn typing_in(&self, rooms: &HashSet<RoomId>) -> BTreeMap<RoomId, Vec<String>> {
+        self.lock().typists.in_rooms(rooms)
+    }
+
     /// Begins to track a user. `now` is a position that this node has applied.
     pub(super) fn add_listener(&self, user: UserId, now: Position) -> Result<watch::Receiver<()>, Error> {
         let mut state = self.lock();

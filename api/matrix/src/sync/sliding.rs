@@ -7,6 +7,8 @@ mod lists;
 mod position;
 mod request;
 mod room;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +22,8 @@ use self::request::Request;
 use self::room::{Room, RoomReader};
 use super::devices::{self, Keys, MESSAGES_MAX, ToDeviceEvent};
 use super::long_poll::{Changes, LongPoll};
-use super::{account_data, room as sections};
+use super::notifier::Notifier;
+use super::{account_data, room as sections, typing};
 use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 use crate::events::{Ignored, PlainEvent};
@@ -105,11 +108,19 @@ pub(crate) async fn sync(call: &Call<'_>) -> Reply {
         has_unread_inbox || pos.request != request.hash()
     });
     loop {
-        let changes = poll.next(pos.as_ref().map(|pos| &pos.token), is_behind).await?;
+        let changes = match &pos {
+            Some(pos) => poll.next(Some(&pos.token), is_behind).await?,
+            // The first screen never waits, so the notifier need not know the user's rooms yet.
+            None => {
+                poll.announce();
+                Changes::first()
+            }
+        };
         let builder = |state: &Snapshot<'_>| {
             let (server_name, pos, request, changes) = (call.server_name, pos.as_ref(), &request, &changes);
             let builder = Builder {
                 state,
+                notifier: &call.app.notifier,
                 server_name,
                 request,
                 pos,
@@ -136,6 +147,7 @@ pub(crate) async fn sync(call: &Call<'_>) -> Reply {
 
 struct Builder<'a> {
     state: &'a Snapshot<'a>,
+    notifier: &'a Notifier,
     server_name: &'a str,
     request: &'a Request,
     pos: Option<&'a Position>,
@@ -171,8 +183,12 @@ impl Builder<'_> {
         let flags = [&wanted.account_data, &wanted.receipts, &wanted.typing].map(|it| it.is_enabled());
         let connection = hash(&(&state.device_id, flags, ignored.ids()));
         let known = self.pos.filter(|pos| pos.connection == connection);
-        let selection = Selection::read(state, self.server_name, request, known, &ignored)?;
-        if !self.add_rooms(&mut response, &selection, &changed, &ignored)? {
+        let selection = Selection::read(state, self.server_name, request, known, &ignored, &changed)?;
+        let (typing, typists) = match self.pos {
+            Some(_) => (self.changes.typing.clone(), self.changes.typists.clone()),
+            None => typing::changes(None, self.notifier.typing_in(&selection.joined())),
+        };
+        if !self.add_rooms(&mut response, &selection, &changed, &typists, &ignored)? {
             return Ok(None);
         }
         let mut has_new_direct_room = false;
@@ -203,10 +219,7 @@ impl Builder<'_> {
             .map(|(name, count)| (name, Count { count }))
             .collect();
         let position = Position {
-            token: SyncToken {
-                typing: self.changes.typing.clone(),
-                ..token
-            },
+            token: SyncToken { typing, ..token },
             connection,
             request: request.hash(),
             watermarks: selection.watermarks,
@@ -221,9 +234,10 @@ impl Builder<'_> {
         response: &mut Response,
         selection: &Selection<'_>,
         changed: &BTreeSet<RoomId>,
+        typists: &BTreeMap<RoomId, Vec<String>>,
         ignored: &Ignored,
     ) -> Result<bool, Fatal> {
-        let (state, wanted, typists) = (self.state, &self.request.extensions, &self.changes.typists);
+        let (state, wanted) = (self.state, &self.request.extensions);
         let (rules, mut size) = (PushRules::read(state)?, Size::default());
         for (&room, selected) in &selection.rooms {
             if selected.is_known && !changed.contains(&room) && !typists.contains_key(&room) {

@@ -11,11 +11,13 @@ mod invitations;
 mod preview;
 mod relations;
 mod room;
+pub(super) mod room_list;
 mod state;
 mod unread;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde_json::Value;
 
@@ -25,12 +27,13 @@ pub use self::device_lists::DeviceLists;
 pub use self::devices::{Device, DeviceState, Inbox, SignInMethods, ToDeviceMessage, UserKeys};
 pub use self::events::{Event, EventPage};
 pub use self::room::{OwnMembership, RoomView};
+use self::room_list::RoomIndex;
 pub use self::state::StateScope;
 pub use self::unread::UnreadCount;
 use super::rows::{AccountDataRow, PublishedRow};
 use super::{directory, users};
 use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, GUEST_ACCESS, JOIN_RULES, NAME, TOPIC};
-use crate::access::history::{MatrixMemberRow, Membership};
+use crate::access::history::MatrixMemberRow;
 use crate::access::room_state::{self, state_content};
 use crate::engine::prelude::*;
 use crate::ids::Position;
@@ -45,6 +48,7 @@ const PUBLISHED_ROOMS_MAX: usize = 10_000;
 pub struct ReadMatrix<F> {
     is_long: bool,
     read: F,
+    index: Option<Arc<RoomIndex>>,
 }
 
 impl<F> ReadMatrix<F> {
@@ -53,7 +57,18 @@ impl<F> ReadMatrix<F> {
     where
         F: Fn(&Snapshot<'_>) -> Result<T, Stop>,
     {
-        Self { is_long, read }
+        Self {
+            is_long,
+            read,
+            index: None,
+        }
+    }
+
+    /// Lets the function find the caller's rooms without reading each.
+    #[doc(hidden)]
+    pub fn with_index(mut self, index: Arc<RoomIndex>) -> Self {
+        self.index = Some(index);
+        self
     }
 }
 
@@ -84,6 +99,7 @@ impl<T: Send, F: Fn(&Snapshot<'_>) -> Result<T, Stop> + Send> TypedQuery for Rea
             device_id: super::devices::id_of_caller(read, &who)?,
             who,
             user_ids: RefCell::default(),
+            index: self.index.as_deref(),
         })
     }
 }
@@ -95,6 +111,7 @@ pub struct Snapshot<'a> {
     pub position: Position,
     pub device_id: String,
     user_ids: RefCell<BTreeMap<UserId, String>>,
+    index: Option<&'a RoomIndex>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -184,20 +201,10 @@ impl Snapshot<'_> {
             .map_group(&KeyGroup::of::<at::MatrixMember>(self.who.id), usize::MAX, with_room)
     }
 
-    pub fn joined_rooms(&self) -> Result<Vec<RoomId>, Fatal> {
-        let mut rooms = Vec::new();
-        for (room, row) in self.member_rows()? {
-            if row.membership == Membership::Join && self.read.require(at::MatrixRoom { room })?.deleted.is_none() {
-                rooms.push(room);
-            }
-        }
-        Ok(rooms)
-    }
-
     /// Returns the caller's native direct rooms, each with the id of the other member.
     pub fn native_direct_rooms(&self) -> Result<Vec<(RoomId, String)>, Fatal> {
         let mut rooms = Vec::new();
-        for (room, _) in self.member_rows()?.into_iter().filter(|(_, row)| row.is_direct) {
+        for room in self.direct_room_ids()? {
             let members =
                 self.read
                     .map_group(&KeyGroup::of::<at::Member>(room), 2, |_, row: MemberRow| Ok(row.user))?;

@@ -1,14 +1,14 @@
 //! Selects the rooms of a sliding sync, and finds out which of them the client has.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use quorate_state_machine::matrix::kinds::{CREATE, ENCRYPTION};
-use quorate_state_machine::matrix::{Membership, OwnMembership, Point, Snapshot, ids};
+use quorate_state_machine::matrix::{ListedRoom, Membership, Point, RoomFacts, Snapshot, ids};
 use quorate_state_machine::{Fatal, Revision, RoomId};
 
-use super::position::{Position, hash};
+use super::position::{Position, Watermark, hash};
 use super::request::{Filters, Request, RoomSettings};
-use crate::events::{Ignored, text_of};
+use crate::events::Ignored;
 use crate::sync::account_data;
 
 /// The maximum number of subscriptions, which keeps the token short. Those of the least recent rooms are ignored.
@@ -21,7 +21,7 @@ pub(super) struct Selection<'a> {
     pub(super) counts: BTreeMap<String, usize>,
     /// The ids of the direct chats.
     pub(super) direct: BTreeSet<String>,
-    pub(super) watermarks: BTreeMap<u32, Revision>,
+    pub(super) watermarks: BTreeMap<u32, Watermark>,
     pub(super) subscriptions: BTreeSet<u32>,
 }
 
@@ -30,15 +30,7 @@ pub(super) struct Selected<'a> {
     pub(super) settings: Vec<&'a RoomSettings>,
     /// Whether the client has the room with all of these settings, as of its token.
     pub(super) is_known: bool,
-}
-
-/// A room that the user is in or is invited to.
-struct Candidate {
-    room: RoomId,
-    id: String,
-    /// A revision that is not before the room's last event.
-    rev: Revision,
-    own: OwnMembership,
+    is_joined: bool,
 }
 
 impl<'a> Selection<'a> {
@@ -48,6 +40,7 @@ impl<'a> Selection<'a> {
         request: &'a Request,
         pos: Option<&Position>,
         ignored: &Ignored,
+        changed: &BTreeSet<RoomId>,
     ) -> Result<Self, Fatal> {
         let mut selection = Self::default();
         if !request.wants_rooms() {
@@ -56,139 +49,135 @@ impl<'a> Selection<'a> {
         let direct = account_data::direct_chats(state, server_name)?;
         let listed = direct.values().filter_map(|rooms| rooms.as_array()).flatten();
         selection.direct = listed.filter_map(|id| Some(id.as_str()?.to_owned())).collect();
-        let (candidates, since) = (
-            candidates(state, server_name, ignored)?,
-            pos.map(|pos| pos.token.revision),
-        );
+        let since = pos.map(|pos| pos.token.revision);
+        // A joined room that has not changed needs no read.
+        let is_new = |listed: ListedRoom, since: Revision| match listed.is_joined && !changed.contains(&listed.room) {
+            true => Ok(false),
+            false => has_begun_after(state, listed, since),
+        };
 
         for (name, list) in &request.lists {
-            let (filters, mut rooms) = (list.filters.as_ref(), Vec::new());
-            for candidate in &candidates {
-                let passes = filters.map_or(Ok(true), |it| candidate.passes(state, it, &selection.direct))?;
-                rooms.extend(passes.then_some(candidate));
-            }
+            let (filters, size) = (list.filters.as_ref(), list.window());
             // A room can become a direct chat without an event, and would then count as sent.
             let direct = filters.and_then(|it| it.is_dm).map(|_| &selection.direct);
             let key = hash(&(name, &list.settings, filters, direct));
-            let watermark = match list.window() {
-                0 => Revision(u64::MAX),
-                size if size >= rooms.len() => Revision(0),
-                size => rooms[size - 1].rev,
+            let direct = direct.into_iter().flatten();
+            let direct: BTreeSet<RoomId> = direct.filter_map(|id| ids::parse_room_id(id, server_name)).collect();
+            let passes = |listed: Option<ListedRoom>, facts: RoomFacts| -> Result<bool, Fatal> {
+                let is_direct = listed.is_some_and(|it| direct.contains(&it.room));
+                let shown = listed.map_or(Ok(Some(Membership::Join)), |it| shown_as(state, it, ignored))?;
+                Ok(shown.is_some_and(|own| filters.is_none_or(|it| it.accept(facts, own, is_direct))))
+            };
+            let (rooms, count) = state.list_rooms(size.saturating_add(1), &direct, &passes)?;
+            let watermark = match rooms.get(size) {
+                _ if size == 0 => (Revision(u64::MAX), RoomId(0)),
+                None => (Revision(0), RoomId(0)),
+                Some(next) if next.rev == rooms[size - 1].rev => (next.rev, rooms[size - 1].room),
+                Some(_) => (rooms[size - 1].rev, RoomId(0)),
             };
             let before = pos.and_then(|pos| pos.watermarks.get(&key).copied()).zip(since);
-            for candidate in rooms.iter().take_while(|it| it.rev >= watermark) {
+            for listed in rooms.into_iter().take(size) {
                 let is_known = match before {
                     // Its new events may have made the room pass the filter.
-                    Some((_, since))
-                        if candidate.rev > since && filters.is_some_and(|it| it.is_encrypted.is_some()) =>
-                    {
+                    Some((_, since)) if listed.rev > since && filters.is_some_and(|it| it.is_encrypted.is_some()) => {
                         false
                     }
                     Some((watermark, since)) => {
-                        !candidate.is_new(since) && candidate.rev_at(state, since)? >= watermark
+                        !is_new(listed, since)? && (rev_at(state, listed, since)?, listed.room) >= watermark
                     }
                     None => false,
                 };
-                selection.add(candidate.room, &list.settings, is_known);
+                selection.add(listed, &list.settings, is_known);
             }
-            selection.counts.insert(name.clone(), rooms.len());
+            selection.counts.insert(name.clone(), count);
             selection.watermarks.insert(key, watermark);
         }
 
-        let subscribed = candidates
-            .iter()
-            .filter_map(|it| Some((it, request.room_subscriptions.get(&it.id)?)));
-        for (candidate, settings) in subscribed.take(SUBSCRIPTIONS_MAX) {
-            let key = hash(&(&candidate.id, settings));
-            let is_known =
-                pos.is_some_and(|pos| pos.subscriptions.contains(&key) && !candidate.is_new(pos.token.revision));
-            selection.add(candidate.room, settings, is_known);
+        let mut subscribed = Vec::new();
+        for (id, settings) in &request.room_subscriptions {
+            if let Some(room) = ids::parse_room_id(id, server_name)
+                && let Some(listed) = state.listed_room(room)?
+                && shown_as(state, listed, ignored)?.is_some()
+            {
+                subscribed.push((listed, id, settings));
+            }
+        }
+        subscribed.sort_unstable_by_key(|(listed, ..)| Reverse(*listed));
+        for (listed, id, settings) in subscribed.into_iter().take(SUBSCRIPTIONS_MAX) {
+            let key = hash(&(id, settings));
+            let is_known = match pos {
+                Some(pos) => pos.subscriptions.contains(&key) && !is_new(listed, pos.token.revision)?,
+                None => false,
+            };
+            selection.add(listed, settings, is_known);
             selection.subscriptions.insert(key);
         }
         Ok(selection)
     }
 
-    fn add(&mut self, room: RoomId, settings: &'a RoomSettings, is_known: bool) {
-        let selected = self.rooms.entry(room).or_insert(Selected {
+    pub(super) fn joined(&self) -> HashSet<RoomId> {
+        let joined = self.rooms.iter().filter(|(_, selected)| selected.is_joined);
+        joined.map(|(room, _)| *room).collect()
+    }
+
+    fn add(&mut self, listed: ListedRoom, settings: &'a RoomSettings, is_known: bool) {
+        let selected = self.rooms.entry(listed.room).or_insert(Selected {
             settings: Vec::new(),
             is_known,
+            is_joined: listed.is_joined,
         });
         selected.settings.push(settings);
         selected.is_known &= is_known;
     }
 }
 
-/// Returns the user's rooms, the most recent first, without the invitations of ignored users.
-fn candidates(state: &Snapshot<'_>, server_name: &str, ignored: &Ignored) -> Result<Vec<Candidate>, Fatal> {
-    let mut candidates = Vec::new();
-    for (rev, room) in state.rooms_by_recency()? {
-        let Some(own) = state.membership(room)? else { continue };
-        if own.membership == Membership::Join || !ignored.has(&state.own_member_event(room, &own)?.sender) {
-            let id = ids::room_id(room, server_name);
-            candidates.push(Candidate { room, id, rev, own });
-        }
+/// Returns the user's membership, or `None` for an invitation from an ignored user.
+fn shown_as(state: &Snapshot<'_>, listed: ListedRoom, ignored: &Ignored) -> Result<Option<Membership>, Fatal> {
+    if listed.is_joined {
+        return Ok(Some(Membership::Join));
     }
-    Ok(candidates)
+    let Some(own) = state.membership(listed.room)? else {
+        return Ok(None);
+    };
+    let is_ignored = ignored.has(&state.own_member_event(listed.room, &own)?.sender);
+    Ok((!is_ignored).then_some(own.membership))
 }
 
-impl Candidate {
-    fn is_invitation(&self) -> bool {
-        self.own.membership == Membership::Invite
-    }
+/// Returns whether the user has joined, or was invited, after the revision.
+fn has_begun_after(state: &Snapshot<'_>, listed: ListedRoom, since: Revision) -> Result<bool, Fatal> {
+    let began = state.membership(listed.room)?.and_then(|own| match listed.is_joined {
+        true => own.joined,
+        false => own.returned.max(Some(own.event)),
+    });
+    Ok(began >= Some(Point::after(since)))
+}
 
-    /// Returns whether the user has joined, or was invited, after the revision.
-    fn is_new(&self, since: Revision) -> bool {
-        let began = if self.is_invitation() {
-            self.own.returned.max(Some(self.own.event))
-        } else {
-            self.own.joined
-        };
-        began >= Some(Point::after(since))
+/// Returns the value that the room's `rev` had at an earlier revision, or a lower one.
+fn rev_at(state: &Snapshot<'_>, listed: ListedRoom, then: Revision) -> Result<Revision, Fatal> {
+    if listed.rev <= then {
+        return Ok(listed.rev);
     }
+    let Some(room) = state.find_room(listed.room)? else {
+        return Ok(Revision(0));
+    };
+    let last = room
+        .events(Point::START..Point::after(then), true, 1, &|_| true)?
+        .events
+        .pop();
+    Ok(last.map_or(Revision(0), |event| event.id.point.rev))
+}
 
-    /// Returns the value that `rev` had at an earlier revision, or a lower one.
-    fn rev_at(&self, state: &Snapshot<'_>, then: Revision) -> Result<Revision, Fatal> {
-        if self.rev <= then {
-            return Ok(self.rev);
-        }
-        let Some(room) = state.find_room(self.room)? else {
-            return Ok(Revision(0));
-        };
-        let last = room
-            .events(Point::START..Point::after(then), true, 1, &|_| true)?
-            .events
-            .pop();
-        Ok(last.map_or(Revision(0), |event| event.id.point.rev))
-    }
-
-    fn passes(&self, state: &Snapshot<'_>, filters: &Filters, direct: &BTreeSet<String>) -> Result<bool, Fatal> {
+impl Filters {
+    fn accept(&self, facts: RoomFacts, own: Membership, is_direct: bool) -> bool {
         let holds = |wanted: Option<bool>, value: bool| wanted.is_none_or(|wanted| wanted == value);
-        if !holds(filters.is_dm, direct.contains(&self.id)) || !holds(filters.is_invite, self.is_invitation()) {
-            return Ok(false);
-        }
-        if let Some(wanted) = filters.is_encrypted
-            && wanted != self.field(state, ENCRYPTION, "algorithm")?.is_some()
-        {
-            return Ok(false);
-        }
-        let [only, except] =
-            [&filters.room_types, &filters.not_room_types].map(|it| it.as_ref().filter(|it| !it.is_empty()));
-        if only.or(except).is_none() {
-            return Ok(true);
-        }
-        let kind = self.field(state, CREATE, "type")?;
-        Ok(only.is_none_or(|kinds| kinds.contains(&kind)) && except.is_none_or(|kinds| !kinds.contains(&kind)))
-    }
-
-    /// Returns a text in the room's state.
-    fn field(&self, state: &Snapshot<'_>, kind: &str, name: &str) -> Result<Option<String>, Fatal> {
-        let event = match state.find_room(self.room)?.filter(|_| !self.is_invitation()) {
-            Some(room) => room.state_event(kind, "", Point::END)?,
-            None => state
-                .invite_state(self.room, &self.own)?
-                .into_iter()
-                .find(|event| event.kind == kind),
-        };
-        Ok(event.and_then(|event| text_of(&event, name)))
+        let [only, except] = [&self.room_types, &self.not_room_types].map(|kinds| {
+            let kinds = kinds.as_ref().filter(|kinds| !kinds.is_empty());
+            kinds.map(|kinds| kinds.iter().any(|kind| facts.has_type(kind.as_deref())))
+        });
+        holds(self.is_dm, is_direct)
+            && holds(self.is_invite, own == Membership::Invite)
+            && holds(self.is_encrypted, facts.is_encrypted)
+            && only != Some(false)
+            && except != Some(true)
     }
 }

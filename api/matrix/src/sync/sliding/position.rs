@@ -7,10 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use quorate_state_machine::Revision;
+use quorate_state_machine::{Revision, RoomId};
 use serde::Serialize;
 
 use crate::tokens::SyncToken;
+
+/// One revision can change many rooms, which are then ordered by their ids. The id is 0 unless the window ends among them.
+pub(super) type Watermark = (Revision, RoomId);
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Position {
@@ -20,7 +23,7 @@ pub(super) struct Position {
     /// The hash of the request. The same request needs no read until something changes.
     pub(super) request: u32,
     /// The watermark of each list, by the hash of the list's name and settings.
-    pub(super) watermarks: BTreeMap<u32, Revision>,
+    pub(super) watermarks: BTreeMap<u32, Watermark>,
     /// The hash of each subscribed room with its settings.
     pub(super) subscriptions: BTreeSet<u32>,
 }
@@ -33,9 +36,10 @@ pub(super) fn hash(value: &impl Serialize) -> u32 {
 impl fmt::Display for Position {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{:x}.{:x}", self.token, self.connection, self.request)?;
-        self.watermarks
-            .iter()
-            .try_for_each(|(list, rev)| write!(f, ".{list:x}-{rev}"))?;
+        self.watermarks.iter().try_for_each(|(list, (rev, room))| match room {
+            RoomId(0) => write!(f, ".{list:x}-{rev}"),
+            _ => write!(f, ".{list:x}-{rev}-{room}"),
+        })?;
         self.subscriptions.iter().try_for_each(|room| write!(f, ".{room:x}"))
     }
 }
@@ -52,7 +56,11 @@ impl Position {
         };
         for part in parts {
             match part.split_once('-') {
-                Some((list, rev)) => drop(position.watermarks.insert(hash(list)?, Revision(rev.parse().ok()?))),
+                Some((list, mark)) => {
+                    let (rev, room) = mark.split_once('-').unwrap_or((mark, "0"));
+                    let watermark = (Revision(rev.parse().ok()?), RoomId(room.parse().ok()?));
+                    position.watermarks.insert(hash(list)?, watermark);
+                }
                 None => drop(position.subscriptions.insert(hash(part)?)),
             }
         }
@@ -66,9 +74,9 @@ mod tests {
 
     #[test]
     fn a_position_is_read_as_it_was_written() {
-        let text = "s1_40_7-123.a1.ff.b2-17.c3.d4";
+        let text = "s1_40_7-123.a1.ff.b2-17.b3-18-5.c3.d4";
         let position = Position::parse(text).unwrap();
-        assert_eq!(position.watermarks, BTreeMap::from([(0xb2, Revision(17))]));
+        assert_eq!(position.watermarks[&0xb3], (Revision(18), RoomId(5)));
         assert_eq!(position.to_string(), text);
         for malformed in ["", "s1_40", "s1_40.a1", "s1_40.a1.ff.x", "s1_40.a1.ff.b2-"] {
             assert_eq!(Position::parse(malformed), None, "{malformed}");

@@ -111,6 +111,7 @@ impl Snapshot<'_> {
             position: self.position,
             device_id: String::new(),
             user_ids: RefCell::default(),
+            index: self.index,
         }))
     }
 

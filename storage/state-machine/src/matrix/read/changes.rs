@@ -110,7 +110,10 @@ impl Snapshot<'_> {
     /// Returns the rooms that may have changed for the caller after `since`.
     pub fn changed_rooms(&self, since: Revision, hint: Option<&Hint>) -> Result<BTreeSet<RoomId>, Fatal> {
         let (read, me) = (&self.read, self.who.id);
-        if let Some(Hint { rooms, through }) = hint
+        // With many rooms, the journal after a recent token is the shorter way.
+        let is_recent = self.position.revision.0.saturating_sub(since.0) <= REVISIONS_MAX as u64;
+        let empty = (hint.is_none() && is_recent && self.has_many_rooms()).then(|| Hint::new(BTreeSet::new(), since));
+        if let Some(Hint { rooms, through }) = hint.or(empty.as_ref())
             && let Some((changes, end)) = changes_after(
                 read,
                 Position {

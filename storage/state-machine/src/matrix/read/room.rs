@@ -166,13 +166,7 @@ impl Snapshot<'_> {
     pub fn rooms_by_recency(&self) -> Result<Vec<(Revision, RoomId)>, Fatal> {
         let mut rooms = Vec::new();
         for (room, own) in self.member_rows()? {
-            let row = self.read.require(at::MatrixRoom { room })?;
-            match own.membership {
-                _ if row.deleted.is_some() => {}
-                Membership::Join => rooms.push((self.read.tail(room)?.rev.max(row.event_rev), room)),
-                Membership::Invite => rooms.push((own.event.rev, room)),
-                Membership::Leave | Membership::Ban => {}
-            }
+            rooms.extend(self.listing(room, &own)?.map(|listed| (listed.rev, room)));
         }
         rooms.sort_unstable_by_key(|room| Reverse(*room));
         Ok(rooms)

@@ -1,0 +1,134 @@
+//! Counts the rows that the first screen reads.
+
+use std::cell::Cell;
+use std::sync::Arc;
+
+use quorate_state_machine::engine::view::Visitor;
+use quorate_state_machine::feeds::journal;
+use quorate_state_machine::matrix::{CreateMatrixRoom, EnableMatrix, ReadMatrix, RoomIndex};
+use quorate_state_machine::{
+    Caller, Command, Conditions, CreateUser, EntryMeta, Envelope, Memory, Overlay, Query, RaiseVersion, SpaceId,
+    TypedQuery, VERSION_MAX, View, apply, query,
+};
+use serde_json::json;
+
+use super::*;
+use crate::sync::indexing::INDEXED_ROOMS_MIN;
+
+#[derive(Default)]
+struct Store {
+    memory: Memory,
+    rows_read: Cell<usize>,
+}
+
+impl View for Store {
+    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fatal> {
+        self.rows_read.set(self.rows_read.get() + 1);
+        self.memory.get(key)
+    }
+
+    fn visit(&self, from: &[u8], to: &[u8], reverse: bool, limit: usize, visit: &mut Visitor<'_>) -> Result<(), Fatal> {
+        self.memory.visit(from, to, reverse, limit, &mut |key, value| {
+            self.rows_read.set(self.rows_read.get() + 1);
+            visit(key, value)
+        })
+    }
+}
+
+impl Store {
+    fn apply(&mut self, caller: Caller, command: impl Into<Command>) {
+        let envelope = Envelope {
+            space: SpaceId::MAIN,
+            caller,
+            request_id: String::new(),
+            idempotency: None,
+            conditions: Conditions::default(),
+            command: command.into(),
+        };
+        let mut state = Overlay::new(&self.memory);
+        let outcome = apply(&mut state, EntryMeta::default(), envelope).unwrap();
+        assert!(outcome.response.is_ok(), "{:?}", outcome.response);
+        journal::record(&mut state, SpaceId::MAIN, &[outcome]).unwrap();
+        let changes = state.into_changes();
+        self.memory.write(changes);
+    }
+
+    fn ask<Q: TypedQuery>(&self, caller: Caller, question: Q) -> Q::Answer {
+        let mut asked = Query {
+            space: SpaceId::MAIN,
+            caller,
+            question,
+        };
+        query(self, &mut asked).unwrap().answer.unwrap()
+    }
+
+    fn create_room(&mut self) {
+        let levels = json!({ "users": { "@ada:localhost": 100 } });
+        self.apply(ada(), CreateMatrixRoom::new(&json!({ "room_version": "10" }), &levels));
+    }
+}
+
+fn ada() -> Caller {
+    Caller::User("ada".to_owned())
+}
+
+fn rows_of_first_screen(rooms: usize) -> usize {
+    let (mut store, index) = (Store::default(), Arc::new(RoomIndex::new(INDEXED_ROOMS_MIN)));
+    let user = CreateUser {
+        user: "ada".to_owned(),
+        display_name: None,
+        email: None,
+        password_hash: None,
+        attributes: None,
+    };
+    store.apply(Caller::Root, RaiseVersion { to: VERSION_MAX });
+    store.apply(Caller::Root, EnableMatrix::new("localhost".to_owned()));
+    store.apply(Caller::Root, user);
+    (1..rooms).for_each(|_| store.create_room());
+    while !store.ask(Caller::Root, ReadMatrix::new(true, |state| index.update(state))) {}
+    // The index has not seen this room.
+    store.create_room();
+
+    let on = json!({ "enabled": true });
+    let request = json!({
+        "lists": { "all": {
+            "ranges": [[0, 19]],
+            "timeline_limit": 1,
+            "required_state": [["m.room.name", ""], ["m.room.member", "$LAZY"], ["m.room.member", "$ME"]],
+            "filters": { "not_room_types": ["m.space"] },
+        } },
+        "extensions": { "to_device": on, "e2ee": on, "account_data": on, "receipts": on, "typing": on },
+    });
+    let request: Request = serde_json::from_value(request).unwrap();
+    let question = ReadMatrix::new(true, |state| {
+        let (notifier, changes) = (Notifier::default(), Changes::first());
+        let first = Builder {
+            state,
+            notifier: &notifier,
+            server_name: "localhost",
+            request: &request,
+            pos: None,
+            changes: &changes,
+            events_max: 10,
+        };
+        let (response, pos) = first.build(Revision(0))?.unwrap();
+        assert_eq!((response.rooms.len(), response.lists["all"].count), (20, rooms));
+        // The next request registers these rooms with the notifier, which has no hint for it yet.
+        assert_eq!(state.joined_rooms()?.len(), rooms);
+        let next = Builder {
+            pos: Some(&pos),
+            ..first
+        };
+        assert!(next.build(Revision(0))?.unwrap().0.is_empty());
+        Ok(())
+    });
+    store.rows_read.set(0);
+    store.ask(ada(), question.with_index(index));
+    store.rows_read.get()
+}
+
+/// The larger account needs more than one step of loading.
+#[test]
+fn the_first_screen_reads_the_same_rows_for_any_number_of_rooms() {
+    assert_eq!(rows_of_first_screen(50), rows_of_first_screen(2100));
+}
