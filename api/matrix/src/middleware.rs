@@ -125,7 +125,7 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
     let Query(query) = Query::<Vec<(String, String)>>::try_from_uri(&parts.uri).map_err(Error::invalid)?;
     let token = access_token(&parts, &query);
     let (caller, app_service) = identify(app, server_name, token, &query, Level::Local).await?;
-    let key = token.filter(|token| token::is_key(token)).map(token::hash);
+    let noted = token.and_then(token::Noted::of);
     let claimed = || caller.as_ref().ok().cloned();
     // Sign-ins have their own limit, and the other requests without a token read nothing.
     let is_limited = app_service
@@ -192,13 +192,18 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
     let response = match (answered, &caller) {
         // A client whose device still exists must keep its keys, and only sign in again.
         (Err(error), Ok(Caller::Session(token))) if error.code == UNKNOWN_TOKEN => {
-            let has_device = call.read_as_root(|state| Ok(state.has_device_with(*token)?));
+            let key = noted.and_then(|noted| noted.session).unwrap_or(*token);
+            let has_device = call.read_as_root(|state| Ok(state.has_device_with(key)?));
             return Err(error.with("soft_logout", has_device.await?));
         }
         (answered, _) => answered?,
     };
-    if let Some(key) = key {
-        service.note_key_use(key);
+    if let Some(noted) = noted {
+        service.note_token_use(noted);
+    }
+    // A sync records its own use.
+    if let (Ok(Caller::Session(token)), false) = (&caller, class == Class::Wait) {
+        service.note_device_use(*token);
     }
     Ok(response_budget::count_response(service, claimed, response).await?)
 }

@@ -69,7 +69,6 @@ pub fn router(service: Arc<Service>) -> Router {
         CLIENT GET "/capabilities" Read server::capabilities;
         CLIENT GET "/voip/turnServer" Read server::turn_server;
         CLIENT GET "/thirdparty/protocols" Read server::protocols;
-        CLIENT GET "/account/3pid" Read server::third_party_ids;
         CLIENT POST "/user/{user}/filter" Read server::create_filter;
         CLIENT GET "/user/{user}/filter/{filter}" Read server::get_filter;
 
@@ -77,8 +76,22 @@ pub fn router(service: Arc<Service>) -> Router {
         CLIENT POST "/login" Write sessions::login;
         CLIENT POST "/logout" Write sessions::logout;
         CLIENT POST "/logout/all" Write sessions::logout_all;
-        CLIENT POST "/register" Write sessions::register;
-        CLIENT GET "/register/available" Read sessions::is_available;
+        CLIENT POST "/register" Write sessions::registration::register;
+        CLIENT GET "/register/available" Read sessions::registration::is_available;
+        CLIENT_V1 GET "/register/m.login.registration_token/validity" Read sessions::registration::is_token_valid;
+        CLIENT POST "/refresh" Write sessions::tokens::refresh;
+        CLIENT_V1 POST "/login/get_token" Write sessions::tokens::login_token;
+        CLIENT POST "/user/{user}/openid/request_token" Read sessions::tokens::openid_token;
+        ROOT GET "/_matrix/federation/v1/openid/userinfo" Read sessions::tokens::openid_user;
+        CLIENT GET "/admin/whois/{user}" Read sessions::account::whois;
+        CLIENT GET "/account/3pid" Read sessions::account::addresses;
+        CLIENT POST "/account/3pid" | "/account/3pid/add" | "/account/3pid/bind" | "/account/3pid/delete"
+            Read sessions::account::refuse_change;
+        CLIENT POST "/account/3pid/unbind" Read sessions::account::unbind;
+        CLIENT POST "/register/email/requestToken" | "/account/3pid/email/requestToken"
+            | "/account/password/email/requestToken" Read sessions::account::refuse_mail;
+        CLIENT POST "/register/msisdn/requestToken" | "/account/3pid/msisdn/requestToken"
+            | "/account/password/msisdn/requestToken" Read sessions::account::refuse_phone;
         CLIENT GET "/account/whoami" Read sessions::whoami;
         CLIENT POST "/account/password" Write passwords::change;
         CLIENT POST "/account/deactivate" Write passwords::deactivate;

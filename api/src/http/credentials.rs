@@ -12,7 +12,7 @@ use quorate_service::admission::concurrency::{Class, Permit};
 use quorate_service::admission::rate_key::RateKey;
 use quorate_service::auth::accounts::Accounts;
 use quorate_service::auth::token;
-use quorate_state_machine::{Caller, TokenHash, names};
+use quorate_state_machine::{Caller, names};
 
 use crate::http::header_names::X_USER;
 use crate::http::headers::{malformed, single};
@@ -83,10 +83,10 @@ pub(crate) fn bearer(value: &str) -> Option<&str> {
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim_matches(' '))
 }
 
-/// Returns the hash of the request's token if that token is a key.
-pub(crate) fn key(headers: &HeaderMap) -> Option<TokenHash> {
+/// Returns the request's token if its use is recorded.
+pub(crate) fn noted(headers: &HeaderMap) -> Option<token::Noted> {
     let token = bearer(headers.get(header::AUTHORIZATION)?.to_str().ok()?)?;
-    token::is_key(token).then(|| token::hash(token))
+    token::Noted::of(token)
 }
 
 /// Returns the caller that the headers name, before it is verified.

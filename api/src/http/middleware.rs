@@ -54,7 +54,7 @@ pub(crate) async fn handle(
         RouteKind::Read => credentials::root_token_revoked(&app.accounts, &parts.headers),
         _ => None,
     };
-    let key = credentials::key(&parts.headers).filter(|_| operation.rate == RatePolicy::User);
+    let noted = credentials::noted(&parts.headers).filter(|_| operation.rate == RatePolicy::User);
     let rate = user_rate::verdict(&app, &parts, &operation).await;
     let mut meta = RequestMeta::of(&parts, &operation, rate);
     let request_id = meta.request_id();
@@ -63,8 +63,8 @@ pub(crate) async fn handle(
         .await;
     let response = match answered {
         Ok(Ok(response)) => {
-            if let Some(key) = key {
-                app.note_key_use(key);
+            if let Some(noted) = noted {
+                app.note_token_use(noted);
             }
             response
         }

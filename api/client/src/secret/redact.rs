@@ -6,9 +6,9 @@ use std::path::Path;
 
 /// The minimum length of a key or token.
 const SECRET_CHARS_MIN: usize = 32;
-/// The prefixes of session tokens, join tokens, keys for bots, password reset tokens, incoming hook tokens and outgoing
+/// The prefixes of session and refresh tokens, join tokens, keys for bots, password reset tokens, incoming hook tokens and outgoing
 /// hook secrets.
-const PREFIXES: [&str; 8] = ["qst_", "qj1_", "qsk_", "qpt_", "qih_", "qil_", "qml_", "whsec_"];
+const PREFIXES: [&str; 9] = ["qst_", "qrt_", "qj1_", "qsk_", "qpt_", "qih_", "qil_", "qml_", "whsec_"];
 /// The minimum length of a token after its prefix. A shorter word is assumed to be a name.
 const AFTER_PREFIX_MIN: usize = 24;
 const EXTENSIONS: [&str; 7] = [".key", ".pem", ".crt", ".cer", ".txt", ".toml", ".json"];

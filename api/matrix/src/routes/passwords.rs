@@ -4,12 +4,13 @@ use http::StatusCode;
 use quorate_service::auth::password;
 use quorate_service::context::Context;
 use quorate_service::replica::Level;
-use quorate_state_machine::accounts::confirmation::ChangePassword;
+use quorate_state_machine::accounts::confirmation::{ChangePassword, ChangePasswordKeepingDevices};
 use quorate_state_machine::accounts::proofs::GetCredentials;
 use quorate_state_machine::{Code, DeleteUser};
 use serde::Deserialize;
 use serde_json::json;
 
+use super::sessions::tokens;
 use crate::call::{Call, Reply, reply, reply_empty};
 use crate::error::{Error, UNKNOWN_TOKEN};
 use crate::interactive_auth::{self, Authentication};
@@ -22,11 +23,12 @@ pub(super) async fn check_new(call: &Call<'_>, password: &str) -> Result<(), Err
     checked.map_err(|error| error.on(Code::Invalid, StatusCode::BAD_REQUEST, "M_WEAK_PASSWORD"))
 }
 
-/// Like a change through `/v1`, this always ends the user's other sessions.
+/// Sessions without a device always end, because a Matrix client cannot show them to its user.
 pub(super) async fn change(call: &Call<'_>) -> Reply {
     #[derive(Deserialize)]
     struct Body {
         new_password: String,
+        logout_devices: Option<bool>,
     }
     let old_hash = match interactive_auth::check(call).await? {
         Authentication::Challenge(response) => return Ok(response),
@@ -34,11 +36,19 @@ pub(super) async fn change(call: &Call<'_>) -> Reply {
             hash.ok_or_else(|| Error::forbidden("changing a password needs the old one"))?
         }
     };
-    let Body { new_password } = call.json()?;
+    let Body {
+        new_password,
+        logout_devices,
+    } = call.json()?;
     check_new(call, &new_password).await?;
     let user = call.read_local(false, |state| Ok(state.me())).await?;
     let new_hash = call.service.hasher.hash(new_password, None).await?;
-    if let Err(error) = call.write(ChangePassword::new(old_hash, new_hash.clone())).await {
+    let change = ChangePassword::new(old_hash, new_hash.clone());
+    let changed = match logout_devices == Some(false) && tokens::has_upgraded(call).await? {
+        true => call.write(ChangePasswordKeepingDevices(change)).await,
+        false => call.write(change).await,
+    };
+    if let Err(error) = changed {
         // A repeated attempt finds the old password replaced.
         let now = call
             .query(call.anonymous(), Level::Linearizable, || GetCredentials::Id(user))

@@ -4,6 +4,7 @@ use quorate_service::turn::CREDENTIALS_TTL_S;
 use quorate_state_machine::matrix::kinds::ROOM_VERSION;
 use serde_json::{Value, json};
 
+use super::sessions::tokens;
 use crate::call::{Call, Reply, reply, reply_empty};
 use crate::error::Error;
 use crate::filter;
@@ -29,9 +30,11 @@ pub(super) async fn versions(_: &Call<'_>) -> Reply {
 
 pub(super) async fn capabilities(call: &Call<'_>) -> Reply {
     let methods = call.read_local(false, |state| Ok(state.sign_in_methods()?)).await?;
+    let has_login_tokens = methods.has_password && tokens::has_upgraded(call).await?;
     reply(json!({ "capabilities": {
         "m.room_versions": { "default": ROOM_VERSION, "available": { ROOM_VERSION: "stable" } },
         "m.change_password": { "enabled": methods.has_password },
+        "m.get_login_token": { "enabled": has_login_tokens },
         "m.3pid_changes": { "enabled": false },
     }}))
 }
@@ -56,12 +59,6 @@ pub(super) async fn turn_server(call: &Call<'_>) -> Reply {
 pub(super) async fn protocols(call: &Call<'_>) -> Reply {
     call.read_local(false, |_| Ok(())).await?;
     reply_empty()
-}
-
-/// No user has a verified e-mail address or phone number.
-pub(super) async fn third_party_ids(call: &Call<'_>) -> Reply {
-    call.read_local(false, |_| Ok(())).await?;
-    reply(json!({ "threepids": [] }))
 }
 
 pub(super) async fn create_filter(call: &Call<'_>) -> Reply {

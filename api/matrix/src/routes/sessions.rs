@@ -1,31 +1,30 @@
-//! Signing up, in and out. A sign-in begins a native session, whose label makes it the session of a device.
+//! Signing in and out. A sign-in begins a native session, whose label makes it the session of a device.
 
-use axum::Json;
-use axum::response::IntoResponse;
+pub(super) mod account;
+pub(super) mod registration;
+pub(super) mod tokens;
+
 use http::StatusCode;
 use quorate_service::auth::issuers::OpenIdClient;
+use quorate_service::auth::vouchers::LOGIN_PREFIX;
 use quorate_service::auth::{oidc, password, sign_in, token};
-use quorate_service::context::Request;
 use quorate_service::error::Cause;
 use quorate_service::replica::Level;
 use quorate_state_machine::matrix::{EditDevices, ReadMatrix, Snapshot, ids, session_label};
-use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
 use quorate_state_machine::{
-    Caller, Code, Command, CreateSession, CreateUser, EndOneSession, EndSession, ListSessions, Session, TokenHash,
-    fields, names,
+    Caller, Code, Command, EndOneSession, EndSession, ListSessions, Session, TokenHash, fields, names,
 };
 use rand::distr::{Alphabetic, SampleString};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{app_services, passwords};
+use super::app_services;
 use crate::call::{Call, Reply, reply, reply_empty, terms};
 use crate::error::{Error, UNKNOWN_TOKEN};
 use crate::interactive_auth::{CODE_HINT, PASSWORD_STAGE, SSO_STAGE};
 
 const TOKEN_LOGIN: &str = "m.login.token";
 const SERVICE_LOGIN: &str = "m.login.application_service";
-const DUMMY_STAGE: &str = "m.login.dummy";
 /// No id or name of a user is longer than this.
 const TYPED_BYTES_MAX: usize = 512;
 
@@ -45,6 +44,7 @@ struct Login {
 struct NewDevice {
     device_id: Option<String>,
     initial_device_display_name: Option<String>,
+    refresh_token: Option<bool>,
 }
 
 #[derive(Deserialize)]
@@ -54,27 +54,14 @@ struct Identifier {
     address: Option<String>,
 }
 
-#[derive(Deserialize)]
-struct Registration {
-    #[serde(rename = "type")]
-    kind: Option<String>,
-    username: Option<String>,
-    password: Option<String>,
-    #[serde(flatten)]
-    device: NewDevice,
-    inhibit_login: Option<bool>,
-    #[serde(default)]
-    auth: Value,
-}
-
 pub(super) async fn login_flows(call: &Call<'_>) -> Reply {
     let provider = |client: &OpenIdClient| json!({ "id": client.name, "name": client.label });
     let providers: Vec<Value> = call.service.issuers.clients().map(provider).collect();
     let mut flows = vec![json!({ "type": PASSWORD_STAGE }), json!({ "type": SERVICE_LOGIN })];
     if !providers.is_empty() {
         flows.push(json!({ "type": SSO_STAGE, "identity_providers": providers }));
-        flows.push(json!({ "type": TOKEN_LOGIN }));
     }
+    flows.push(json!({ "type": TOKEN_LOGIN, "get_login_token": tokens::has_upgraded(call).await? }));
     reply(json!({ "flows": flows }))
 }
 
@@ -89,6 +76,9 @@ pub(super) async fn login(call: &Call<'_>) -> Reply {
     let signed_in = match (body.kind.as_str(), typed, body.password, body.token) {
         (PASSWORD_STAGE, Some(typed), Some(password), _) => with_password(call, typed.trim(), password, label).await,
         (SERVICE_LOGIN, Some(typed), ..) => Ok(app_services::sign_in(call, &typed, label).await?),
+        (TOKEN_LOGIN, _, _, Some(shown)) if shown.starts_with(LOGIN_PREFIX) => {
+            tokens::sign_in(call, &shown, label).await
+        }
         (TOKEN_LOGIN, _, _, Some(ticket)) => {
             let attempt = |context| {
                 let (ticket, label) = (&ticket, Some(label.clone()));
@@ -178,69 +168,14 @@ impl NewDevice {
                 let context = call.context_of(Caller::Session(token::hash(&token)));
                 let _ = call.write_in(context, EditDevices::NameOwn(name)).await;
             }
-            (body["access_token"], body["device_id"]) = (token.into(), device_id.into());
+            body["device_id"] = device_id.into();
+            if self.refresh_token == Some(true) && tokens::has_upgraded(call).await? {
+                return tokens::reply_with_first_pair(call, token::hash(&token), body).await;
+            }
+            body["access_token"] = token.into();
         }
         reply(body)
     }
-}
-
-pub(super) async fn register(call: &Call<'_>) -> Reply {
-    let body: Registration = call.json()?;
-    if call.param("kind").is_some_and(|kind| kind != "user") {
-        return Err(Error::forbidden("this server has no guests of Matrix's kind"));
-    }
-    let (device_id, wants_session) = (body.device.id()?, body.inhibit_login != Some(true));
-    if body.kind.as_deref() == Some(SERVICE_LOGIN) || call.app_service.is_some() {
-        let localpart = body.username.unwrap_or_default();
-        let (name, mut session) = (app_services::register(call, &localpart).await?, None);
-        if wants_session {
-            session = Some((
-                app_services::sign_in(call, &localpart, session_label(&device_id))
-                    .await?
-                    .0,
-                device_id,
-            ));
-        }
-        return body.device.reply(call, &name, session).await;
-    }
-    let user = body
-        .username
-        .unwrap_or_else(|| Alphabetic.sample_string(&mut rand::rng(), 12))
-        .to_ascii_lowercase();
-    check_name(call, &user)?;
-    let service = call.service;
-    let from = service.sign_ins.check(call.address(), &user)?;
-    check_available(call, &user).await?;
-    if body.auth["type"] != DUMMY_STAGE {
-        let flows = json!({ "flows": [{ "stages": [DUMMY_STAGE] }], "params": {}, "session": call.id });
-        return Ok((StatusCode::UNAUTHORIZED, Json(flows)).into_response());
-    }
-    let password = body
-        .password
-        .ok_or_else(|| Error::bad_request("M_MISSING_PARAM", "a password is required"))?;
-    passwords::check_new(call, &password).await?;
-    let password_hash = service.hasher.hash(password, Some(from)).await?;
-    let account = CreateUser {
-        user: user.clone(),
-        display_name: None,
-        email: None,
-        password_hash: Some(password_hash.clone()),
-        attributes: None,
-    };
-    let created = call.write_in(call.anonymous(), account).await;
-    created.map_err(|error| error.on(Code::AlreadyExists, StatusCode::BAD_REQUEST, "M_USER_IN_USE"))?;
-    if !wants_session {
-        return body.device.reply(call, &user, None).await;
-    }
-    let session = |token| CreateSession {
-        user: user.clone(),
-        password_hash: password_hash.clone(),
-        token,
-        device: Some(session_label(&device_id)),
-        ttl_ms: service.accounts.session_ttl_ms,
-    };
-    let token = open(call, session).await?;
-    body.device.reply(call, &user, Some((token, device_id))).await
 }
 
 /// Opens a session with the command that `command_for` makes, and returns its token.
@@ -255,51 +190,6 @@ pub(super) async fn open<C: Into<Command>>(
         async move { call.service.write(&context, terms(), command).await.map(|_| token) }
     };
     call.retry(call.anonymous(), attempt).await
-}
-
-pub(super) async fn is_available(call: &Call<'_>) -> Reply {
-    let user = call.param("username").unwrap_or_default();
-    check_name(call, user)?;
-    call.service.sign_ins.check(call.address(), user)?;
-    check_available(call, user).await?;
-    reply(json!({ "available": true }))
-}
-
-/// Refuses a sign-up if it is closed, or if the name does not fit both APIs.
-fn check_name(call: &Call<'_>, user: &str) -> Result<(), Error> {
-    if !call.service.accounts.sign_up_open {
-        return Err(Error::forbidden(
-            "sign-up is closed on this server: ask an admin for an account",
-        ));
-    }
-    let is_native = names::valid_name(user).is_ok() && quorate_service::names::refusal(user).is_none();
-    match is_native && user.bytes().all(ids::is_user_id_byte) {
-        true => Ok(()),
-        false => Err(Error::bad_request(
-            "M_INVALID_USERNAME",
-            "a name has 1 to 128 of the characters a-z, 0-9 and ._=-+",
-        )),
-    }
-}
-
-async fn check_available(call: &Call<'_>, user: &str) -> Result<(), Error> {
-    let id = format!("@{user}:{}", call.server_name);
-    if call
-        .read_as_root(|state| Ok(state.is_user_id_taken(&id)? || state.user_id_of_name(user)?.is_some()))
-        .await?
-    {
-        return Err(Error::bad_request("M_USER_IN_USE", "the name is taken"));
-    }
-    call.check_not_reserved(&id).await?;
-    let allowed = call
-        .query(call.anonymous(), Level::Local, || {
-            CheckSignUpNames::new(user.to_owned(), None)
-        })
-        .await;
-    allowed.map_err(|error| match error.refusal {
-        Some(code) => error.on(code, StatusCode::BAD_REQUEST, "M_INVALID_USERNAME"),
-        None => error,
-    })
 }
 
 pub(super) async fn whoami(call: &Call<'_>) -> Reply {

@@ -1,29 +1,39 @@
-//! Records when keys were last used, without a write for each request.
+//! Records that keys, access tokens and Matrix devices are used, without a write for each request.
 
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use quorate_state_machine::accounts::bot_keys::NoteKeyUse;
+use quorate_state_machine::accounts::sessions::refresh::{IsPairUsed, NoteAccessToken};
 use quorate_state_machine::feeds::audit::INTERNAL_REQUEST_ID;
-use quorate_state_machine::{Caller, Conditions, Envelope, SpaceId, TokenHash};
+use quorate_state_machine::matrix::{NoteSync, ReadMatrix, Snapshot};
+use quorate_state_machine::{Caller, Command, Conditions, Envelope, Revision, SpaceId, TokenHash};
 
-use crate::replica::WriteOptions;
+use super::token::Noted;
+use crate::replica::{Level, ReadOptions, SharedReplica, WriteOptions};
 use crate::service::Service;
 
-/// A node records the use of a key once in this time.
+/// A node records the use of a token once in this time.
 const PERIOD: Duration = Duration::from_mins(10);
-/// The number of keys whose use a node records in one period. The use of further keys is not recorded.
+/// The number of tokens of each kind whose use a node records in one period. The use of further ones is not recorded.
 const KEYS_MAX: usize = 50_000;
 
-/// The start of the period, and the keys that have been used in it. The lock is held only to add a key.
 #[derive(Default)]
-pub(crate) struct KeyUse(Mutex<Option<(Instant, HashSet<TokenHash>)>>);
+pub(crate) struct KeyUse {
+    keys: Period,
+    access_tokens: Period,
+    devices: Period,
+}
 
-impl KeyUse {
-    fn is_first_in_period(&self, key: TokenHash, now: Instant) -> bool {
+/// The start of the period, and the tokens that have been used in it. The lock is held only to add a token.
+#[derive(Default)]
+struct Period(Mutex<Option<(Instant, HashSet<TokenHash>)>>);
+
+impl Period {
+    fn is_first(&self, key: TokenHash, now: Instant, length: Duration) -> bool {
         let mut period = self.0.lock().expect("nothing panics while it holds the lock");
-        period.take_if(|(since, _)| now.duration_since(*since) >= PERIOD);
+        period.take_if(|(since, _)| now.duration_since(*since) >= length);
         let (_, used) = period.get_or_insert_with(|| (now, HashSet::new()));
         used.len() < KEYS_MAX && used.insert(key)
     }
@@ -32,25 +42,86 @@ impl KeyUse {
 impl Service {
     /// Records in the background that a request with this key has succeeded.
     pub fn note_key_use(&self, key: TokenHash) {
-        let now = Instant::now();
-        if !self.key_use.is_first_in_period(key, now) {
-            return;
+        if let Some(note) = self.begin_note(&self.key_use.keys, key, PERIOD) {
+            tokio::spawn(note.write(Caller::Session(key), NoteKeyUse::default().into()));
         }
+    }
+
+    /// Like [`Self::note_key_use`], for any token. The first use of an access token revokes older refresh tokens.
+    #[doc(hidden)]
+    pub fn note_token_use(&self, Noted { token, session }: Noted) {
+        let Some(session) = session else {
+            return self.note_key_use(token);
+        };
+        let Some(note) = self.begin_note(&self.key_use.access_tokens, token, PERIOD / 10) else {
+            return;
+        };
+        tokio::spawn(async move {
+            let (asked, options) = (IsPairUsed { session, token }, note.options(Level::Linearizable));
+            let read = note.replica.ask(Caller::Root, asked, options).await;
+            if read.is_ok_and(|read| matches!(read.answer, Ok(Some(false)))) {
+                note.write(Caller::Root, NoteAccessToken(token).into()).await;
+            }
+        });
+    }
+
+    /// Prolongs the session of a Matrix device in the background, if that is due.
+    #[doc(hidden)]
+    pub fn note_device_use(&self, token: TokenHash) {
+        let length = PERIOD.min(Duration::from_millis(self.accounts.session_ttl_ms / 8));
+        let Some(note) = self.begin_note(&self.key_use.devices, token, length) else {
+            return;
+        };
+        let (now_ms, options) = (self.replica.status().elapsed_ms, note.options(Level::Present));
+        let asked = ReadMatrix::new(false, |state: &Snapshot<'_>| Ok(state.device_state()?.note_due_ms));
+        tokio::spawn(async move {
+            let read = note.replica.ask(Caller::Session(token), asked, options).await;
+            if read.is_ok_and(|read| matches!(read.answer, Ok(Some(due_ms)) if due_ms <= now_ms)) {
+                note.write(Caller::Session(token), NoteSync::new(Revision(0)).into())
+                    .await;
+            }
+        });
+    }
+
+    /// Returns `None` unless this is the token's first use in the period.
+    fn begin_note(&self, period: &Period, token: TokenHash, length: Duration) -> Option<Note> {
+        let now = Instant::now();
+        period.is_first(token, now, length).then(|| Note {
+            replica: Arc::clone(&self.replica),
+            deadline: now + self.limits.request_timeout,
+        })
+    }
+}
+
+struct Note {
+    replica: SharedReplica,
+    deadline: Instant,
+}
+
+impl Note {
+    fn options(&self, level: Level) -> ReadOptions {
+        ReadOptions {
+            deadline: self.deadline,
+            level,
+            min_position: None,
+        }
+    }
+
+    async fn write(self, caller: Caller, command: Command) {
         let envelope = Envelope {
             space: SpaceId::MAIN,
-            caller: Caller::Session(key),
+            caller,
             request_id: INTERNAL_REQUEST_ID.to_owned(),
             idempotency: None,
             conditions: Conditions::default(),
-            command: NoteKeyUse::default().into(),
+            command,
         };
         let options = WriteOptions {
-            deadline: now + self.limits.request_timeout,
+            deadline: self.deadline,
             redirect: false,
         };
-        let replica = Arc::clone(&self.replica);
         // If the write fails, the next period records the use.
-        tokio::spawn(async move { drop(replica.write(envelope, options).await) });
+        drop(self.replica.write(envelope, options).await);
     }
 }
 
@@ -60,8 +131,8 @@ mod tests {
 
     #[test]
     fn a_key_is_recorded_once_in_a_period() {
-        let (used, start) = (KeyUse::default(), Instant::now());
-        let is_first = |key, after| used.is_first_in_period(TokenHash([key; 32]), start + after);
+        let (used, start) = (Period::default(), Instant::now());
+        let is_first = |key, after| used.is_first(TokenHash([key; 32]), start + after, PERIOD);
         assert!(is_first(1, Duration::ZERO) && is_first(2, PERIOD / 2));
         assert!(!is_first(1, PERIOD / 2));
         assert!(is_first(1, PERIOD));

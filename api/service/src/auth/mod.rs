@@ -20,3 +20,5 @@ mod sealed;
 pub mod sign_in;
 pub mod throttle;
 pub mod token;
+#[doc(hidden)]
+pub mod vouchers;

@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use quorate_state_machine::TokenHash;
-use quorate_state_machine::accounts::sessions::refresh::{HasToken, NewPair, RefreshSession};
+use quorate_state_machine::accounts::sessions::refresh::{IsPairUsed, NewPair, RefreshSession};
 
 use super::{sealed, token};
 use crate::context::Context;
@@ -34,6 +34,13 @@ impl Tokens {
         }
     }
 
+    /// Shortens the announced lifetime if the session ends first, at this time on the wall clock.
+    pub fn ending_by(mut self, at_ms: u64) -> Self {
+        let left_ms = at_ms.saturating_sub(1000 * sealed::seconds(SystemTime::now()));
+        self.expires_in_ms = self.expires_in_ms.min(left_ms);
+        self
+    }
+
     pub fn hashed(&self) -> NewPair {
         NewPair {
             access: token::hash(&self.access),
@@ -55,7 +62,7 @@ pub async fn exchange(
     let session = session_of(service, context, refresh_token).await?;
     let session = session.ok_or_else(|| Error::unauthenticated("the refresh token is invalid, used or expired"))?;
     service.sign_ins.check_proven(&["refresh", &hex::encode(session.0)])?;
-    let mut tokens = Tokens::new(service, session);
+    let tokens = Tokens::new(service, session);
     let command = RefreshSession {
         session,
         shown: Some(token::hash(refresh_token)),
@@ -64,9 +71,7 @@ pub async fn exchange(
     };
     let committed = service.write(context, terms, command.into()).await?;
     let ends_at_ms = committed.into_typed::<RefreshSession>()?.result.expires_at_ms;
-    let left_ms = ends_at_ms.saturating_sub(1000 * sealed::seconds(SystemTime::now()));
-    tokens.expires_in_ms = tokens.expires_in_ms.min(left_ms);
-    Ok(tokens)
+    Ok(tokens.ending_by(ends_at_ms))
 }
 
 /// Returns the key of the session that has this access or refresh token. An expired access token counts.
@@ -74,10 +79,10 @@ pub async fn session_of(service: &Service, context: &Context<'_>, shown: &str) -
     let Some(session) = token::claimed_session(shown) else {
         return Ok(None);
     };
-    let asked = HasToken {
+    let asked = IsPairUsed {
         session,
         token: token::hash(shown),
     };
-    let has_token = service.query_as_root(context, asked, Level::Linearizable).await?;
-    Ok(has_token.then_some(session))
+    let found = service.query_as_root(context, asked, Level::Linearizable).await?;
+    Ok(found.map(|_| session))
 }

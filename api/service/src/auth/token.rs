@@ -70,6 +70,35 @@ pub fn claimed_session(token: &str) -> Option<TokenHash> {
     Some(TokenHash(key))
 }
 
+/// A token whose use is recorded: a key, or an access token.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy)]
+pub struct Noted {
+    pub(super) token: TokenHash,
+    /// The session that an access token names.
+    pub session: Option<TokenHash>,
+}
+
+impl Noted {
+    pub fn of(token: &str) -> Option<Self> {
+        let session = claimed_session(token);
+        (session.is_some() || is_key(token)).then(|| Self {
+            token: hash(token),
+            session,
+        })
+    }
+}
+
+/// Finds the token of an invite link in what a user has pasted: the link, its token, or only the token's digits.
+#[doc(hidden)]
+pub fn invite_in(pasted: &str) -> String {
+    let start = pasted.rfind(INVITE_PREFIX).or_else(|| pasted.rfind(MAIL_PREFIX));
+    match start.and_then(|start| pasted.get(start..start + INVITE_PREFIX.len() + 2 * BYTES)) {
+        Some(token) => token.to_owned(),
+        None => format!("{INVITE_PREFIX}{}", pasted.trim()),
+    }
+}
+
 fn with_prefix(prefix: &str) -> String {
     format!("{prefix}{}", hex::encode(rand::random::<[u8; BYTES]>()))
 }

@@ -6,6 +6,8 @@
 use crate::accounts::grants::ENDING_GRANTS;
 use crate::accounts::proofs::{self, Proof};
 use crate::accounts::refusal::AccountRefusal;
+use crate::accounts::sessions::KeepSession;
+use crate::accounts::sessions::refresh::REFRESH_TOKENS;
 use crate::accounts::sessions::row::SessionRow;
 use crate::accounts::users::{self, UpdateUser};
 use crate::accounts::{factors, identities, sessions};
@@ -90,6 +92,38 @@ impl Rules for ChangePassword {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        self.apply_keeping(context, KeepSession::Own)
+    }
+}
+
+/// Like [`ChangePassword`], but the caller's Matrix devices stay signed in and keep their keys.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ChangePasswordKeepingDevices(pub ChangePassword);
+
+impl Rules for ChangePasswordKeepingDevices {
+    const PROPERTIES: Properties = Properties::new(REFRESH_TOKENS, Guests::Allowed);
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
+
+    fn audit(&self) -> Audit {
+        self.0.audit()
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        self.0.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        self.0.apply_keeping(context, KeepSession::Devices)
+    }
+}
+
+impl ChangePassword {
+    fn apply_keeping<V: View>(
+        self,
+        context: &mut Context<'_, V>,
+        spared: KeepSession,
+    ) -> Result<Applied<Changed>, Stop> {
         let user = context.caller.name.clone();
         if sessions::own_terms(&context.read(), &context.caller)?.is_key {
             return Err(AccountRefusal::AskedWithKey.into());
@@ -104,7 +138,7 @@ impl Rules for ChangePassword {
             password_hash: Patch::Set(self.new_hash),
             ..UpdateUser::default()
         };
-        users::update(context, update, None, None)?;
+        users::update_keeping(context, update, None, None, spared)?;
         Ok(Applied::new(Changed))
     }
 }

@@ -10,6 +10,8 @@
 
 mod lifecycle;
 #[doc(hidden)]
+pub mod login_token;
+#[doc(hidden)]
 pub mod refresh;
 pub(crate) mod row;
 #[doc(hidden)]

@@ -533,6 +533,17 @@ pub(super) fn update<V: View>(
     guest: Option<bool>,
     bot: Option<bool>,
 ) -> Result<Applied<User>, Stop> {
+    update_keeping(context, command, guest, bot, KeepSession::Own)
+}
+
+/// Like [`update`]. `spared` names the sessions that outlive a new password.
+pub(super) fn update_keeping<V: View>(
+    context: &mut Context<'_, V>,
+    command: UpdateUser,
+    guest: Option<bool>,
+    bot: Option<bool>,
+    spared: KeepSession,
+) -> Result<Applied<User>, Stop> {
     let UpdateUser {
         user: name,
         display_name,
@@ -635,7 +646,7 @@ pub(super) fn update<V: View>(
         password_reset::delete_token(context, id)?;
         factors::after_new_password(context, id, locked_out)?;
         imported::close(context, id)?;
-        sessions::end_all(context, id, KeepSession::Own)?;
+        sessions::end_all(context, id, spared)?;
     }
     // This comes after the new password, which ends earlier links.
     addresses::offer_confirmation(context, id, &before, &row)?;

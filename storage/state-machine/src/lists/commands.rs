@@ -3,7 +3,7 @@
 use crate::access::event_ids::EventId;
 use crate::accounts::blocks::BlockUser;
 use crate::accounts::bot_keys::{AddKey, NoteKeyUse, RevokeKey};
-use crate::accounts::confirmation::{ChangePassword, ConfirmSession};
+use crate::accounts::confirmation::{ChangePassword, ChangePasswordKeepingDevices, ConfirmSession};
 use crate::accounts::factors::{AddFactor, RemoveFactor};
 use crate::accounts::identities::{LinkIdentity, ProlongSession, SignInAs, UnlinkIdentity};
 use crate::accounts::issuers::imported::MarkImported;
@@ -19,6 +19,7 @@ use crate::accounts::mail::sign_up::SignUp;
 use crate::accounts::one_time::KeepSignInKey;
 use crate::accounts::password_reset::{AllowPassword, SetPassword};
 use crate::accounts::proofs::{CountGuess, SignInWithFactor};
+use crate::accounts::sessions::login_token::RedeemLoginToken;
 use crate::accounts::sessions::refresh::{NoteAccessToken, RefreshSession};
 use crate::accounts::sessions::{CreateSession, EndOneSession, EndSession, OpenSession};
 use crate::accounts::suspensions::SuspendUser;
@@ -467,6 +468,10 @@ commands! {
     RefreshSession -> SessionCreated, once;
     #[doc(hidden)]
     NoteAccessToken -> Changed, once;
+    #[doc(hidden)]
+    ChangePasswordKeepingDevices -> Changed, once;
+    #[doc(hidden)]
+    RedeemLoginToken -> SessionCreated, once;
 }
 
 impl Command {

@@ -270,11 +270,12 @@ fn wake<V: View>(context: &mut Context<'_, V>, key: TokenHash, session: &Session
 /// Ends all of the user's sessions. With `KeepSession::Own`, keeps the session of the current request.
 pub(crate) fn end_all<V: View>(context: &mut Context<'_, V>, user: UserId, spared: KeepSession) -> Result<(), Stop> {
     let own = match spared {
-        KeepSession::Own => context.caller.session.map(|(token, _)| token),
+        KeepSession::Own | KeepSession::Devices => context.caller.session.map(|(token, _)| token),
         KeepSession::None => None,
     };
     for (began, token) in sessions_of(&context.read(), user)? {
-        if own != Some(token) {
+        let is_kept = spared == KeepSession::Devices && context.read().row(at::DeviceToken { token })?.is_some();
+        if own != Some(token) && !is_kept {
             end(context, user, began, token)?;
         }
     }
@@ -284,6 +285,8 @@ pub(crate) fn end_all<V: View>(context: &mut Context<'_, V>, user: UserId, spare
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum KeepSession {
     Own,
+    /// The caller's session, and those of Matrix devices.
+    Devices,
     None,
 }
 

@@ -146,15 +146,16 @@ impl Rules for NoteAccessToken {
     }
 }
 
-/// Returns whether `token` is one of the session's access or refresh tokens. An expired access token counts. Root only.
+/// Returns whether the pair with this access or refresh token has been used, or `None` if the session has no such pair.
+/// An expired access token counts. Root only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct HasToken {
+pub struct IsPairUsed {
     pub session: TokenHash,
     pub token: TokenHash,
 }
 
-impl TypedQuery for HasToken {
-    type Answer = bool;
+impl TypedQuery for IsPairUsed {
+    type Answer = Option<bool>;
 
     fn may_take_long(&self) -> bool {
         false
@@ -164,11 +165,12 @@ impl TypedQuery for HasToken {
         Ok(())
     }
 
-    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<bool, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Option<bool>, Stop> {
         check_root(who)?;
         let has_token = |pair: &Pair| pair.access == self.token || pair.refresh == Some(self.token);
         let session = read.row(at::Session { token: self.session })?;
-        Ok(session.is_some_and(|session| session.rotation.0.pairs.iter().any(has_token)))
+        let pair = session.and_then(|session| session.rotation.0.pairs.into_iter().find(has_token));
+        Ok(pair.map(|pair| pair.is_used))
     }
 }
 

@@ -90,6 +90,17 @@ impl Snapshot<'_> {
         Ok(self.read.row(at::DeviceToken { token })?.is_some())
     }
 
+    /// Returns the key of the caller's session, which outlives its access tokens.
+    #[doc(hidden)]
+    pub fn session_key(&self) -> Option<TokenHash> {
+        self.who.session.map(|(key, _)| key)
+    }
+
+    #[doc(hidden)]
+    pub fn has_invite_links(&self) -> Result<bool, Fatal> {
+        Ok(self.read.first(&KeyGroup::all::<at::InviteLink>())?.is_some())
+    }
+
     pub fn sign_in_methods(&self) -> Result<SignInMethods, Fatal> {
         let (read, user) = (&self.read, self.who.id);
         let confirmed_until_ms = self.own_device()?.map_or(0, |row| row.confirmed_until_ms);
@@ -103,15 +114,18 @@ impl Snapshot<'_> {
 
     /// Returns the caller's devices.
     pub fn devices(&self) -> Result<Vec<Device>, Fatal> {
+        self.devices_of(self.who.id)
+    }
+
+    /// Returns a user's devices, without checking that the caller may see them.
+    #[doc(hidden)]
+    pub fn devices_of(&self, user: UserId) -> Result<Vec<Device>, Fatal> {
         let describe = |(id, row): (String, DeviceRow)| Device {
             id,
             display_name: row.display_name,
             seen_at_ms: row.seen_at_ms,
         };
-        Ok(devices::of_user(&self.read, self.who.id)?
-            .into_iter()
-            .map(describe)
-            .collect())
+        Ok(devices::of_user(&self.read, user)?.into_iter().map(describe).collect())
     }
 
     fn own_device(&self) -> Result<Option<DeviceRow>, Fatal> {

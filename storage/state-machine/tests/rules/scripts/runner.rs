@@ -269,6 +269,8 @@ impl Runner {
                     | Command::NoteAccounts(_)
                     | Command::KeepSignInKey(_)
                     | Command::NoteKeyUse(_)
+                    | Command::RefreshSession(_)
+                    | Command::NoteAccessToken(_)
                     | Command::Checkpoint(_)
                     | Command::RequestStop(_)
                     | Command::StartCall(_)
