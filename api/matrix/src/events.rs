@@ -121,7 +121,9 @@ impl PlainEvent {
 impl ClientEvent {
     /// Converts an event without looking up what refers to it.
     pub(crate) fn bare(event: Event, room_id: Option<&str>) -> Result<Self, Fatal> {
-        let content = with_html(&event).unwrap_or(event.content);
+        let content = with_html(&event)
+            .or_else(|| with_target(&event))
+            .unwrap_or(event.content);
         let sent_at = UNIX_EPOCH + Duration::from_millis(event.at_ms);
         let age = event
             .kind
@@ -205,6 +207,13 @@ fn with_html(event: &Event) -> Option<String> {
     let html = markdown::to_html(shown["body"].as_str()?, is_typed)?;
     shown["format"] = "org.matrix.custom.html".into();
     shown["formatted_body"] = html.into();
+    Some(content.to_string())
+}
+
+/// Returns the content of a redaction with its target. Clients look for it there from room version 11 on.
+fn with_target(event: &Event) -> Option<String> {
+    let (target, mut content) = (event.redacts?, content_of(event));
+    content["redacts"] = target.to_string().into();
     Some(content.to_string())
 }
 

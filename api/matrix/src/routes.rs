@@ -157,6 +157,7 @@ pub fn router(service: Arc<Service>) -> Router {
         CLIENT GET "/joined_rooms" Read state::joined_rooms;
 
         CLIENT POST "/createRoom" Write create_room::create;
+        CLIENT POST "/rooms/{room}/upgrade" Write create_room::upgrade;
         CLIENT PUT "/rooms/{room}/send/{type}/{transaction}" Write send::send;
         CLIENT POST "/rooms/{room}/send/{type}" Write send::send;
         CLIENT PUT "/rooms/{room}/redact/{event}/{transaction}" Write send::redact;
@@ -164,6 +165,7 @@ pub fn router(service: Arc<Service>) -> Router {
             Write send::state;
         CLIENT POST "/rooms/{room}/report/{event}" Write send::report;
         CLIENT POST "/join/{room}" | "/rooms/{room}/join" Write members::join;
+        CLIENT POST "/knock/{room}" Write members::knock;
         CLIENT POST "/rooms/{room}/leave" Write members::leave;
         CLIENT POST "/rooms/{room}/forget" Write members::forget;
         CLIENT POST "/rooms/{room}/invite" Write members::invite;

@@ -127,9 +127,11 @@ fn runs_audited_commands(command: &Command) -> bool {
         Command::SendEvent(event) if [kinds::MESSAGE, kinds::ENCRYPTED].contains(&event.kind.as_str()) => {
             event.sent_at_ms.is_some() || event.content.contains("m.replace")
         }
-        Command::SendEvent(_) | Command::CreateMatrixRoom(_) | Command::EditDevices(_) | Command::AddServiceUser(_) => {
-            true
-        }
+        Command::SendEvent(_)
+        | Command::CreateMatrixRoom(_)
+        | Command::UpgradeRoom(_)
+        | Command::EditDevices(_)
+        | Command::AddServiceUser(_) => true,
         _ => false,
     }
 }

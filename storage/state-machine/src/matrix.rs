@@ -42,6 +42,8 @@ pub use self::app_services::{
 };
 pub use self::content::EVENT_BYTES_MAX;
 pub use self::create::CreateMatrixRoom;
+#[doc(hidden)]
+pub use self::create::upgrade::UpgradeRoom;
 pub use self::devices::cross_signing::{AddSignatures, PutSigningKeys, SIGNED_KEYS_MAX, SigningKeys};
 pub use self::devices::key_backup::{BackupKey, BackupScope, BackupVersion, EditKeyBackup, KeyBackupState};
 pub use self::devices::keys::{ClaimKeys, ClaimedKeys, PublicKey, UploadKeys, signed_part};

@@ -1,11 +1,11 @@
-//! `/createRoom`: turns a preset and the other options into the first events of a room.
+//! New rooms. `/createRoom` turns a preset and the other options into their first events, and `/upgrade` copies those.
 
 use http::StatusCode;
 use quorate_state_machine::matrix::kinds::{
     AVATAR, CANONICAL_ALIAS, ENCRYPTION, GUEST_ACCESS, HISTORY_VISIBILITY, JOIN_RULES, MEMBER, NAME, POWER_LEVELS,
     ROOM_VERSION, SERVER_ACL, TOMBSTONE, TOPIC,
 };
-use quorate_state_machine::matrix::{CreateMatrixRoom, SendEvent};
+use quorate_state_machine::matrix::{CreateMatrixRoom, SendEvent, UpgradeRoom};
 use quorate_state_machine::{Code, RoomId};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -50,6 +50,9 @@ struct StateEvent {
 
 pub(super) async fn create(call: &Call<'_>) -> Reply {
     let (creator, body) = (call.own_id().await?, call.json::<Body>()?);
+    if let Some(version) = &body.room_version {
+        check_version(call, version).await?;
+    }
     if let Some(alias) = &body.room_alias_name {
         call.check_not_reserved(&format!("#{alias}:{}", call.server_name))
             .await?;
@@ -58,18 +61,37 @@ pub(super) async fn create(call: &Call<'_>) -> Reply {
     if let Some([user_id]) = body.invite.as_deref() {
         call.ask_services_for(user_id).await?;
     }
-    let created = call.write(command_of(body, &creator, call.server_name)?).await;
+    let created = call.write(command_of(body, &creator, call.server_name)).await;
     let created = created.map_err(|error| error.on(Code::AlreadyExists, StatusCode::BAD_REQUEST, "M_ROOM_IN_USE"))?;
     reply(json!({ "room_id": call.room_id(created.room) }))
 }
 
-fn command_of(body: Body, creator: &str, server_name: &str) -> Result<CreateMatrixRoom, Error> {
-    if body.room_version.is_some_and(|version| version != ROOM_VERSION) {
-        return Err(Error::bad_request(
-            "M_UNSUPPORTED_ROOM_VERSION",
-            format!("all rooms have version {ROOM_VERSION}"),
-        ));
+pub(super) async fn upgrade(call: &Call<'_>) -> Reply {
+    let (room, body) = (call.room_in_path()?, call.content()?);
+    // An id of this server must not show whether its room exists.
+    if call.room_id(room) != call.segment("room") {
+        return Err(Error::not_found("there is no such room on this server"));
     }
+    let version = body["new_version"].as_str();
+    let version =
+        version.ok_or_else(|| Error::bad_request("M_MISSING_PARAM", "the string `new_version` is required"))?;
+    check_version(call, version).await?;
+    let created = call.write(UpgradeRoom::new(room, version.to_owned())).await?;
+    reply(json!({ "replacement_room": call.room_id(created.room) }))
+}
+
+async fn check_version(call: &Call<'_>, version: &str) -> Result<(), Error> {
+    let versions = call.read(false, |state| Ok(state.room_versions()?)).await?;
+    match versions.contains(&version) {
+        true => Ok(()),
+        false => Err(Error::bad_request(
+            "M_UNSUPPORTED_ROOM_VERSION",
+            format!("the version must be {}", versions.join(" or ")),
+        )),
+    }
+}
+
+fn command_of(body: Body, creator: &str, server_name: &str) -> CreateMatrixRoom {
     let is_published = body.visibility == Some(Visibility::Public);
     let preset = body
         .preset
@@ -115,7 +137,9 @@ fn command_of(body: Body, creator: &str, server_name: &str) -> Result<CreateMatr
             .any(|event| event.kind == kind && event.state_key.is_empty())
     };
 
-    let mut command = CreateMatrixRoom::new(&body.creation_content.unwrap_or_default().into(), &levels);
+    let mut create = Value::from(body.creation_content.unwrap_or_default());
+    create["room_version"] = body.room_version.as_deref().unwrap_or(ROOM_VERSION).into();
+    let mut command = CreateMatrixRoom::new(&create, &levels);
     command.events.extend(
         defaults
             .into_iter()
@@ -140,7 +164,7 @@ fn command_of(body: Body, creator: &str, server_name: &str) -> Result<CreateMatr
         .events
         .extend(invited.iter().map(|user| state(MEMBER, user, invitation.clone())));
     (command.alias, command.is_published) = (alias, is_published);
-    Ok(command)
+    command
 }
 
 fn default_levels(preset: Preset, creator: &str, invited: &[String]) -> Value {

@@ -24,6 +24,13 @@ pub(super) async fn join(call: &Call<'_>) -> Reply {
     reply(json!({ "room_id": call.room_id(room) }))
 }
 
+pub(super) async fn knock(call: &Call<'_>) -> Reply {
+    let room = directory::room_or_alias_in_path(call).await?;
+    let content = content_of(Membership::Knock, call.json::<Body>()?.reason);
+    put_own(call, room, content).await?;
+    reply(json!({ "room_id": call.room_id(room) }))
+}
+
 pub(super) async fn leave(call: &Call<'_>) -> Reply {
     put_own(
         call,

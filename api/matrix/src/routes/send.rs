@@ -2,7 +2,7 @@
 
 use http::StatusCode;
 use quorate_state_machine::limits::TITLE_BYTES_MAX;
-use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, REDACTION};
+use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, REDACTION, TOMBSTONE};
 use quorate_state_machine::matrix::{EventId, SendEvent};
 use quorate_state_machine::{Code, ReportMessage, RoomId};
 use serde_json::{Value, json};
@@ -50,6 +50,9 @@ pub(super) async fn state(call: &Call<'_>) -> Reply {
 }
 
 async fn write(call: &Call<'_>, mut event: SendEvent) -> Reply {
+    if event.kind == TOMBSTONE && call.content()?["replacement_room"] == call.segment("room") {
+        return Err(Error::bad_request("M_UNKNOWN", "a room cannot replace itself"));
+    }
     event.transaction_id = Some(call.segment("transaction"))
         .filter(|id| !id.is_empty())
         .map(str::to_owned);

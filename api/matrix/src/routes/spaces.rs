@@ -1,9 +1,8 @@
 //! The summary of a room, and the tree of the rooms in a space. Both show only rooms that the caller is in, is invited to,
-//! may join or may read.
+//! may join, may knock at or may read.
 
 use std::collections::BTreeSet;
 
-use quorate_state_machine::matrix::kinds::ROOM_VERSION;
 use quorate_state_machine::matrix::{Event, ids};
 use serde_json::json;
 
@@ -31,7 +30,7 @@ pub(super) async fn summary(call: &Call<'_>) -> Reply {
             .membership(id)?
             .map_or("leave", |own| own.membership.word())
             .into();
-        entry["room_version"] = ROOM_VERSION.into();
+        entry["room_version"] = state.room_version(&room)?;
         Ok(Some(entry))
     });
     reply(

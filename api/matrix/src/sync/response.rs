@@ -69,6 +69,8 @@ pub(super) struct SyncResponse {
 pub(super) struct Rooms {
     pub(super) join: BTreeMap<String, RoomSection>,
     invite: BTreeMap<String, InvitedRoom>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    knock: BTreeMap<String, KnockedRoom>,
     pub(super) leave: BTreeMap<String, RoomSection>,
 }
 
@@ -77,11 +79,21 @@ struct InvitedRoom {
     invite_state: Events<StrippedEvent>,
 }
 
+#[derive(Serialize)]
+struct KnockedRoom {
+    knock_state: Events<StrippedEvent>,
+}
+
 impl SyncResponse {
     pub(super) fn is_empty(&self) -> bool {
-        let Rooms { join, invite, leave } = &self.rooms;
+        let Rooms {
+            join,
+            invite,
+            knock,
+            leave,
+        } = &self.rooms;
         let events = self.account_data.events.len() + self.presence.events.len() + self.to_device.events.len();
-        events + join.len() + invite.len() + leave.len() == 0 && self.keys.device_lists.is_empty()
+        events + join.len() + invite.len() + knock.len() + leave.len() == 0 && self.keys.device_lists.is_empty()
     }
 }
 
@@ -119,6 +131,10 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<(S
             rules: &rules,
             events_max: size.events_max(query.events_max),
         };
+        // A user sees a room from which somebody else has removed them, until they forget it.
+        let wants_left = || {
+            Ok::<_, Fatal>(filter.room.include_leave || state.own_member_event(room, &own)?.sender_number != state.me())
+        };
         match own.membership {
             _ if !filter.room.wants_room(&id) => {}
             Membership::Join => response
@@ -137,13 +153,13 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<(S
                     );
                 }
             }
-            Membership::Invite => {}
-            // Otherwise anybody could write into the user's sync, by banning them from a room with a reason.
-            _ if own.departed < Some(start) && (own.joined.is_none() || own.is_forgotten) && !is_complete => {}
-            _ if own.departed.is_none() => {}
-            _ if (is_new && query.since.is_some())
-                || (is_complete && filter.room.include_leave && !own.is_forgotten) =>
-            {
+            Membership::Knock if is_new || is_complete => {
+                let events = StrippedEvent::all(state.invite_state(room, &own)?)?;
+                let knock_state = size.count(Events { events });
+                response.rooms.knock.insert(id, KnockedRoom { knock_state });
+            }
+            Membership::Invite | Membership::Knock => {}
+            _ if (is_new && query.since.is_some()) || (is_complete && !own.is_forgotten && wants_left()?) => {
                 let section = size.count(reader.left()?);
                 response.rooms.leave.insert(id, section);
             }

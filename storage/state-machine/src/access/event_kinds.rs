@@ -17,15 +17,17 @@ pub const POWER_LEVELS: &str = "m.room.power_levels";
 pub const PUSH_RULES: &str = "m.push_rules";
 pub const REACTION: &str = "m.reaction";
 pub const REDACTION: &str = "m.room.redaction";
+pub(crate) const RETENTION: &str = "m.room.retention";
 pub const SERVER_ACL: &str = "m.room.server_acl";
 pub const SPACE_CHILD: &str = "m.space.child";
 pub const TAG: &str = "m.tag";
 pub const TOMBSTONE: &str = "m.room.tombstone";
 pub const TOPIC: &str = "m.room.topic";
 
-/// The version of all rooms. Some clients cannot read the create event of version 11, and roles cannot express the
+/// The default version of rooms. Some clients cannot read the create event of version 11, and roles cannot express the
 /// unlimited power that version 12 gives to creators.
 pub const ROOM_VERSION: &str = "10";
+pub(crate) const ROOM_VERSION_11: &str = "11";
 
 /// The types of events that become messages, with a seq and an unread count.
 pub(crate) const MESSAGES: [&str; 6] = [

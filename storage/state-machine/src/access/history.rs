@@ -52,6 +52,14 @@ pub(crate) struct Deletion {
     pub(crate) at_ms: u64,
 }
 
+/// Where a room comes from, if an upgrade has created it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct PredecessorRow {
+    pub(crate) room: RoomId,
+    /// The earlier rooms whose checks also apply to this one. There is at most one for each check.
+    pub(crate) checked_as: Vec<RoomId>,
+}
+
 /// A user's relation to a room. Tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
@@ -60,6 +68,8 @@ pub enum Membership {
     Invite,
     Join,
     Ban,
+    #[doc(hidden)]
+    Knock,
 }
 
 impl Membership {
@@ -70,11 +80,12 @@ impl Membership {
             Self::Invite => "invite",
             Self::Join => "join",
             Self::Ban => "ban",
+            Self::Knock => "knock",
         }
     }
 
     pub(crate) fn parse(word: &str) -> Option<Self> {
-        let all = [Self::Leave, Self::Invite, Self::Join, Self::Ban];
+        let all = [Self::Leave, Self::Invite, Self::Join, Self::Ban, Self::Knock];
         all.into_iter().find(|membership| membership.word() == word)
     }
 }

@@ -272,6 +272,22 @@ pub(crate) fn set_read_only(levels: &mut Value, wanted: bool) {
     levels["events_default"] = if wanted { MODERATOR } else { 0 }.into();
 }
 
+/// Keeps the plain members of an upgraded room from sending and inviting.
+pub(crate) fn set_replaced(levels: &mut Value) {
+    let least = MODERATOR.max(levels["users_default"].as_i64().unwrap_or(0).saturating_add(1));
+    for name in ["events_default", "invite"] {
+        levels[name] = levels[name].as_i64().unwrap_or(0).max(least).into();
+    }
+}
+
+/// Returns the levels that a redaction can reset: those for inviting and for mentioning the room.
+pub(crate) fn redactable(levels: &Value) -> (i64, i64) {
+    (
+        levels["invite"].as_i64().unwrap_or(0),
+        levels["notifications"]["room"].as_i64().unwrap_or(MODERATOR),
+    )
+}
+
 /// Makes a Matrix room's levels show that nobody sends. Redactions keep their level. Returns the earlier default level.
 pub(crate) fn set_archived(levels: &mut Value) -> i64 {
     let before = levels["events_default"].as_i64().unwrap_or(0);

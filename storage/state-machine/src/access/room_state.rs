@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::access::event_ids::Point;
-use crate::access::event_kinds::MEMBER;
+use crate::access::event_kinds::{CREATE, MEMBER, ROOM_VERSION_11};
 use crate::engine::prelude::*;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -78,6 +78,10 @@ pub(crate) fn parse(text: &str) -> Value {
 pub(crate) fn state_content<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, kind: &str) -> Result<Value, Fatal> {
     let event = state_event(read, room, kind, "")?;
     Ok(parse(event.as_ref().map_or("{}", |(_, event)| event.inline_content())))
+}
+
+pub(crate) fn has_version_11<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<bool, Fatal> {
+    Ok(state_content(read, room, CREATE)?["room_version"] == ROOM_VERSION_11)
 }
 
 /// Returns a current state event.

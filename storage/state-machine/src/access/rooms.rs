@@ -7,7 +7,7 @@ use crate::access::history::Membership;
 use crate::access::room_state::{self, state_content};
 use crate::access::stays::History;
 use crate::engine::prelude::*;
-use crate::engine::version::{OPAQUE_REFUSALS, STAYS};
+use crate::engine::version::{MATRIX_ROOMS, OPAQUE_REFUSALS, STAYS};
 use crate::entity::{Message, Role, RoomKind};
 use crate::policy::enforce;
 
@@ -152,7 +152,7 @@ pub(crate) fn is_direct_name(name: &str) -> bool {
     parts == Some(true)
 }
 
-/// Returns whether the caller may see the name and avatar of a room: they are in it, are invited or may join.
+/// Returns whether the caller may see the name and avatar of a room: they are in it, are invited, or may join or knock.
 /// `is_shown_to_all` says whether the room shows them to other users too.
 pub(crate) fn may_preview<V: View + ?Sized>(
     read: &Reader<'_, V>,
@@ -166,9 +166,32 @@ pub(crate) fn may_preview<V: View + ?Sized>(
     if matches!(own, Some(Membership::Join | Membership::Invite)) {
         return Ok(read.require(at::MatrixRoom { room })?.deleted.is_none());
     }
-    let is_welcome = who.rights.public_rooms && (found.is_open() || is_shown_to_all)
+    let is_welcome = who.rights.public_rooms && (found.is_open() || is_shown_to_all || takes_knocks(read, room)?)
         || !who.is_guest && may_join_restricted(read, who, found)?;
     Ok(is_welcome && split_fatal(bans::check(read, who, name, found))?.is_ok())
+}
+
+/// Returns whether the room's join rule lets users ask for an invitation.
+pub(crate) fn takes_knocks<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<bool, Fatal> {
+    let rules = state_content(read, room, JOIN_RULES)?;
+    Ok(matches!(rules["join_rule"].as_str(), Some("knock" | "knock_restricted")) && read.version()? >= MATRIX_ROOMS)
+}
+
+/// Finds the user whose membership the caller wants to change. The policy hides nobody from a room at which they knock.
+pub(crate) fn visible_target<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: RoomId,
+    name: &str,
+) -> Result<Option<ResolvedUser>, Fatal> {
+    if let Some(user) = read.visible_user(who, name)? {
+        return Ok(Some(user));
+    }
+    let Some(user) = read.active_user(name)? else {
+        return Ok(None);
+    };
+    let is_seen = read.row(at::Knock { room, user: user.id })?.is_some() && read.role(who, room)?.is_some();
+    Ok(is_seen.then_some(user))
 }
 
 /// The maximum number of rooms in a restricted join rule that are searched for the user.

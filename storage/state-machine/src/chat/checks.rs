@@ -215,8 +215,27 @@ pub(crate) fn applying<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     room: RoomId,
 ) -> Result<Vec<CheckRow>, Fatal> {
-    let mut checks = if who.may_use_bus() { Vec::new() } else { all(read)? };
-    checks.retain(|row| row.room.is_none_or(|only| only == room));
+    if who.may_use_bus() {
+        Ok(Vec::new())
+    } else {
+        of_room(read, room)
+    }
+}
+
+/// Returns the rooms that the checks of a room name: itself, or those that it has replaced.
+pub(crate) fn named_rooms<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<RoomId>, Fatal> {
+    Ok(of_room(read, room)?.into_iter().filter_map(|row| row.room).collect())
+}
+
+fn of_room<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<CheckRow>, Fatal> {
+    let mut checks = all(read)?;
+    if checks.iter().any(|row| row.room.is_some_and(|only| only != room)) {
+        let earlier = read
+            .row(at::Predecessor { room })?
+            .map(|row| row.checked_as)
+            .unwrap_or_default();
+        checks.retain(|row| row.room.is_none_or(|only| only == room || earlier.contains(&only)));
+    }
     Ok(checks)
 }
 

@@ -3,7 +3,7 @@
 
 use crate::access::bans;
 use crate::access::roles::RoomAccess;
-use crate::access::rooms::may_join_restricted;
+use crate::access::rooms::{may_join_restricted, visible_target};
 use crate::accounts::blocks;
 use crate::accounts::retained::is_retained;
 use crate::chat::history::hidden;
@@ -256,7 +256,8 @@ pub(crate) fn find_target<V: View>(
     user: &str,
 ) -> Result<(RoomNameRow, ResolvedUser), Stop> {
     let found = context.read().require_room(&context.caller, room)?;
-    let named = context.read().require_user(&context.caller, user)?;
+    let named = visible_target(&context.read(), &context.caller, found.room, user)?;
+    let named = named.ok_or_else(|| Refusal::NoUser { user: user.to_owned() })?;
     context.announce(Change::BeforeMemberRead((found.room, room), named.id))?;
     Ok((found, named))
 }

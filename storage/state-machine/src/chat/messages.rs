@@ -15,6 +15,7 @@ pub(crate) mod sender;
 
 use std::collections::BTreeSet;
 
+use crate::access::event_kinds::MESSAGE;
 use crate::accounts::blocks;
 use crate::chat::mentions::{self, Mentions, MessageLocation};
 use crate::chat::{files, hiding, posting, push, receipts, threads};
@@ -23,7 +24,7 @@ use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
 use crate::engine::rows::{ClientIdRow, MessageHead};
 use crate::engine::streaming::Streaming;
-use crate::engine::version::{RECEIPTS, VERSION_FIRST};
+use crate::engine::version::{MATRIX_ROOMS, RECEIPTS, VERSION_FIRST};
 use crate::limits::{ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, BODY_BYTES_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX};
 use crate::lists::refusals::restrictions::Restriction;
 use crate::policy::quota;
@@ -218,8 +219,14 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
     mentions::check_mention_room(context, &room_name, &found, mentions)?;
     let room = found.room;
     let mut before = read.tail(room)?;
+    // Matrix shows a native message of any kind as a plain one.
+    let is_event = context.writes_own_events() && context.version >= MATRIX_ROOMS;
+    let event_kind = messages
+        .first()
+        .and_then(|message| message.kind.as_deref())
+        .filter(|_| is_event);
     // A repeated send gets its first answer, even if the room has become read-only since.
-    if let Err(refusal) = posting::check_sender(&read, &context.caller, &found)
+    if let Err(refusal) = posting::check_sender(&read, &context.caller, &found, event_kind.unwrap_or(MESSAGE))
         && has_new_message(context, room, &before, &messages)?
     {
         return Err(refusal);

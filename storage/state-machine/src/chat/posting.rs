@@ -73,7 +73,7 @@ pub(crate) fn check_message<V: View + ?Sized>(
     room: &RoomNameRow,
 ) -> Result<(), Stop> {
     blocks::check_direct(read, who, room)?;
-    check_sender(read, who, room)
+    check_sender(read, who, room, event_kinds::MESSAGE)
 }
 
 /// Like [`check_message`], for a Matrix event of any type. The level for that type is checked with the event.
@@ -86,15 +86,16 @@ pub(crate) fn check_event<V: View + ?Sized>(
     check_read_only(read, who, room)
 }
 
-/// The part of [`check_message`] that does not hold for a repeated send.
+/// The part of [`check_message`] that does not hold for a repeated send. `kind` is the type of the Matrix event.
 pub(crate) fn check_sender<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
     room: &RoomNameRow,
+    kind: &str,
 ) -> Result<(), Stop> {
     // The levels of an archived room would also refuse, but without naming the reason.
     check_not_archived(room)?;
-    levels::check_send(read, who, room, event_kinds::MESSAGE)?;
+    levels::check_send(read, who, room, kind)?;
     check_read_only(read, who, room)
 }
 

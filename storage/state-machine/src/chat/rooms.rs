@@ -549,6 +549,24 @@ pub(super) fn update<V: View>(
     Ok(Applied::new(row.entity(room, &tail)))
 }
 
+/// Changes a room's settings in a new revision, without asking for the caller's rights.
+pub(crate) fn replace_settings<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    after: &RoomRow,
+) -> Result<(), Fatal> {
+    let (read, key) = (context.read(), at::RoomName { name: &after.name });
+    let (before, mut tail, mut found) = (read.room(room)?, read.tail(room)?, read.require(key)?);
+    if before == *after {
+        return Ok(());
+    }
+    context.next_revision();
+    (found.join, found.posting) = (after.join, after.posting);
+    context.put(key, &found);
+    retention::update_index(context, room, after.retention.0);
+    store_changed(context, room, &mut tail, &before, after)
+}
+
 fn store_changed<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,

@@ -202,6 +202,9 @@ pub(crate) const OWNERS: u32 = 6;
 /// The version from which a message has the HTML of its Matrix event as an attribute.
 pub(crate) const FORMATTING: u32 = 6;
 
+/// Matrix rooms have knocks, upgrades, room version 11, retention and lasting nicknames.
+pub(crate) const MATRIX_ROOMS: u32 = 6;
+
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
 
 /// Reads the cluster version.

@@ -96,7 +96,7 @@ use crate::matrix::{
     AddServiceUser, AddSignatures, AdvanceAppService, ClaimKeys, ClaimedKeys, CreateMatrixRoom, EditDevices,
     EditKeyBackup, EditPushRule, EditPusher, EnableMatrix, ForgetRoom, KeepUpload, KeyBackupState, NoteSync,
     OpenServiceSession, PublishRoom, PutAccountData, PutAlias, PutAppService, PutReadMarkers, PutSigningKeys,
-    SendEvent, SendToDevices, SentToDevices, UploadKeys,
+    SendEvent, SendToDevices, SentToDevices, UpgradeRoom, UploadKeys,
 };
 use crate::moderation::bans::BanUser;
 use crate::moderation::bulk_redactions::{AdvanceRedactions, RedactAllOf};
@@ -472,6 +472,8 @@ commands! {
     ChangePasswordKeepingDevices -> Changed, once;
     #[doc(hidden)]
     RedeemLoginToken -> SessionCreated, once;
+    #[doc(hidden)]
+    UpgradeRoom -> EventId, keyed;
 }
 
 impl Command {

@@ -13,7 +13,7 @@ use super::retained::{RetainedMemberRow, RetainedRoomRow, RetainedUserRoomRow, R
 use crate::access::bans::BanRow;
 use crate::access::content::decode_unrestricted;
 use crate::access::event_ids::Point;
-use crate::access::history::{MatrixMemberRow, MatrixRoomRow};
+use crate::access::history::{MatrixMemberRow, MatrixRoomRow, PredecessorRow};
 use crate::access::room_state::{MatrixRow, MatrixUserRow, RoomStateRow, TimelineRow};
 use crate::access::stays::StaysRow;
 use crate::accounts::blocks::{BlockedRow, EverBlockedRow};
@@ -585,6 +585,15 @@ keys! {
     /// The next of the earlier Matrix state events that an erasure in this revision has yet to read.
     #[doc(hidden)]
     FormerState { room: RoomId, rev: Revision, point: Point } = 0x5c, FormerStateRow = 15, Room;
+    /// A user who waits for an invitation to a Matrix room.
+    #[doc(hidden)]
+    Knock { room: RoomId, user: UserId } = 0x59, KnockRow = 15, Room;
+    /// The parts of a profile that a member has chosen for one Matrix room.
+    #[doc(hidden)]
+    Nickname { room: RoomId, user: UserId } = 0x5a, NicknameRow = 15, Room;
+    /// The Matrix room that this one has replaced.
+    #[doc(hidden)]
+    Predecessor { room: RoomId } = 0x5d, PredecessorRow = 15, Room;
 
     /// The schedule of backups, and the node that works on it.
     #[doc(hidden)]

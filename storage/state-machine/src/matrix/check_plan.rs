@@ -1,5 +1,6 @@
 //! Finds the checks that a send must pass. It is on this floor because the send may be a Matrix event.
 
+use crate::access::event_kinds::MESSAGE;
 use crate::access::roles::RoomAccess;
 use crate::accounts::blocks;
 use crate::chat::checks::{Check, applying};
@@ -99,7 +100,8 @@ impl TypedQuery for PlanChecks {
             posting::check_slow_mode(read, who, &found, new, now_ms)?;
         }
         if new > 0 || self.edited.is_some() || self.event.is_some() {
-            posting::check_sender(read, who, &found)?;
+            let kind = self.event.as_ref().map_or(MESSAGE, |event| event.kind.as_str());
+            posting::check_sender(read, who, &found, kind)?;
             quota::after(read, who, now_ms, Quota::Messages, new.max(1))?;
         }
         Ok(Some(CheckPlan {

@@ -1,18 +1,21 @@
 //! Creates a Matrix room. It is a native room of the kind `group`, whose rules are its power levels and join rules.
 
+pub(super) mod preferences;
+pub(crate) mod upgrade;
+
 use serde_json::Value;
 
 use super::send::{self, SendEvent};
 use super::timeline::Timeline;
 use super::{EVENT_BYTES_MAX, content, directory, run_native, users};
 use crate::access::event_ids::EventId;
-use crate::access::event_kinds::{CREATE, MEMBER, POWER_LEVELS, ROOM_VERSION};
+use crate::access::event_kinds::{CREATE, MEMBER, POWER_LEVELS, ROOM_VERSION, ROOM_VERSION_11};
 use crate::access::history::Membership;
 use crate::access::{levels, room_state};
 use crate::chat::members;
 use crate::chat::rooms::CreateRoom;
 use crate::engine::prelude::*;
-use crate::engine::version::MATRIX;
+use crate::engine::version::{MATRIX, MATRIX_ROOMS};
 use crate::entity::RoomKind;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::policy::{enforce, quota};
@@ -21,6 +24,15 @@ use crate::policy::{enforce, quota};
 const FIRST_EVENTS_MAX: usize = 200;
 /// Begins the native name of a Matrix room. The room's number follows.
 pub(super) const NAME_PREFIX: &str = "matrix:";
+
+/// Returns the versions that a new room may have.
+pub(super) fn room_versions(cluster_version: u32) -> &'static [&'static str] {
+    if cluster_version >= MATRIX_ROOMS {
+        &[ROOM_VERSION, ROOM_VERSION_11]
+    } else {
+        &[ROOM_VERSION]
+    }
+}
 
 /// Refuses a user's native room that would look like a Matrix room.
 pub(crate) fn check_native_name<V: View>(context: &Context<'_, V>, name: &str) -> Result<(), Stop> {
@@ -107,7 +119,11 @@ impl Rules for CreateMatrixRoom {
             users::profile(&context.read(), user)?,
         );
         let role = levels::role_of(&power_levels["users"][&creator]);
-        (create["creator"], create["room_version"]) = (creator.into(), ROOM_VERSION.into());
+        if create["room_version"] == ROOM_VERSION_11 && context.version >= MATRIX_ROOMS {
+            content::remove(&mut create, &["creator"]);
+        } else {
+            (create["creator"], create["room_version"]) = (creator.into(), ROOM_VERSION.into());
+        }
         let mut timeline = Timeline::create(context, room);
         let point = timeline.put_state(CREATE, "", &create)?;
         timeline.put_member(user, Membership::Join, profile)?;

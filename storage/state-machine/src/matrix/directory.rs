@@ -178,6 +178,25 @@ fn remove_from_canonical<V: View>(context: &mut Context<'_, V>, room: RoomId, id
     Ok(())
 }
 
+/// Gives the aliases of an upgraded room, and its place in the directory, to the new room.
+pub(super) fn move_listing<V: View>(context: &mut Context<'_, V>, old: RoomId, room: RoomId) -> Result<(), Stop> {
+    for alias in &aliases_of(&context.read(), old)? {
+        let row = context.read().require(at::Alias { alias })?;
+        context.put(at::Alias { alias }, &AliasRow { room, ..row });
+        context.delete(at::RoomAlias { room: old, alias });
+        context.put(at::RoomAlias { room, alias }, &RoomAliasRow {});
+        context.touch(Touched::Timeline { room });
+    }
+    if context.read().row(at::Published { room: old })?.is_some() {
+        publish(context, old, false)?;
+        publish(context, room, true)?;
+    }
+    if room_state::state_event(&context.read(), old, CANONICAL_ALIAS, "")?.is_some() {
+        Timeline::require(context, old)?.put_state(CANONICAL_ALIAS, "", &room_state::parse("{}"))?;
+    }
+    Ok(())
+}
+
 pub(super) fn delete_aliases<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
     for alias in &aliases_of(&context.read(), room)? {
         context.delete(at::Alias { alias });

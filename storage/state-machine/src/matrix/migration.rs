@@ -75,7 +75,13 @@ fn migrate_event<V: View>(
     if is_title {
         authors::record_title(context, room, event.sender)?;
     }
-
+    if let Some(user) = event.subject().filter(|_| event.kind == MEMBER)
+        && context.read().row(at::User { user })?.is_some()
+        && !context.read().require(at::MatrixRoom { room })?.is_native
+        && room_state::is_current(&context.read(), room, point, event)?
+    {
+        send::nicknames::note(context, room, user, &room_state::parse(event.inline_content()))?;
+    }
     if uploads::may_be_named_in(event.inline_content().as_bytes()) {
         uploads::attach(context, room, point)?;
     }

@@ -3,11 +3,13 @@
 use serde_json::{Value, json};
 
 use super::rows::{OriginalRow, PublishedRow};
+use super::send::{knocks, nicknames};
 use super::timeline::Timeline;
-use super::{devices, directory, enable, erasure, ignoring, messages, undo, users};
+use super::{devices, directory, enable, erasure, ignoring, messages, undo, uploads, users};
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{
-    CREATE, HISTORY_VISIBILITY, JOIN_RULES, MESSAGE, NAME, PINNED_EVENTS, POWER_LEVELS, REACTION, ROOM_VERSION,
+    CREATE, HISTORY_VISIBILITY, JOIN_RULES, MESSAGE, NAME, PINNED_EVENTS, POWER_LEVELS, REACTION, RETENTION,
+    ROOM_VERSION,
 };
 use crate::access::history::{Deletion, Membership};
 use crate::access::levels;
@@ -18,7 +20,7 @@ use crate::chat::messages::formatting::{dialect_of, html_in};
 use crate::chat::{pins, reactions};
 use crate::engine::apply::timers;
 use crate::engine::prelude::*;
-use crate::engine::version::{FORMATTING, OWNERS, UNDO, WRITE_GATE};
+use crate::engine::version::{FORMATTING, MATRIX_ROOMS, OWNERS, UNDO, WRITE_GATE};
 use crate::entity::{Role, RoomKind, Senders};
 use crate::lists::keys::Expiring;
 use crate::policy::enforce::has_strict_deletion;
@@ -37,7 +39,10 @@ pub(crate) fn follow<V: View>(context: &mut Context<'_, V>, change: Change<'_>) 
     match change {
         Change::UserCreated(user) => users::user_created(context, user),
         Change::ProfileChanged(user) => profile_changed(context, user),
-        Change::UserDeleted(user) => devices::user_deleted(context, user),
+        Change::UserDeleted(user) => {
+            knocks::end_of_user(context, user)?;
+            devices::user_deleted(context, user)
+        }
         Change::UserErased(user) => erasure::forget_id(context, user),
         Change::SessionEnded(_, token, session) => devices::session_ended(context, token, session),
         Change::RoomCreated(room, members) => room_created(context, room, members),
@@ -120,6 +125,14 @@ pub(super) fn room_changed<V: View>(
     if before.join != after.join {
         timeline.put_state(JOIN_RULES, "", &join_rules(after))?;
     }
+    let [age_before, age_ms] = [before, after].map(|row| row.retention.0.and_then(|retention| retention.age_ms));
+    if age_before != age_ms
+        && timeline.context.version >= MATRIX_ROOMS
+        && room_state::state_event(&timeline.context.read(), room, RETENTION, "")?.is_some()
+    {
+        let content = age_ms.map_or_else(|| json!({}), |age_ms| json!({ "max_lifetime": age_ms }));
+        timeline.put_state(RETENTION, "", &content)?;
+    }
     if before.hides_history != after.hides_history {
         timeline.put_state(HISTORY_VISIBILITY, "", &history_visibility(after))?;
     }
@@ -149,6 +162,7 @@ pub(super) fn room_changed<V: View>(
 
 /// The mark stays, so that `/sync` can show the deletion as a leave.
 fn room_deleted<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+    knocks::end_at_room(context, room)?;
     let Some(mut timeline) = Timeline::open(context, room)? else {
         return Ok(());
     };
@@ -198,7 +212,15 @@ fn profile_changed<V: View>(context: &mut Context<'_, V>, user: UserId) -> Resul
     for room in read.map_group(&group, PROFILE_ROOMS_MAX, |_, row: UserRoomRow| Ok(row.room))? {
         if let Some(mut timeline) = Timeline::open(context, room)? {
             timeline.sender = user;
-            timeline.put_member(user, Membership::Join, profile.clone())?;
+            let content = match timeline.context.read().row(at::MatrixMember { user, room })? {
+                Some(member) => nicknames::profile_in(timeline.context, room, user, member.event)?,
+                None => profile.clone(),
+            };
+            let has_own_avatar = content["avatar_url"] != profile["avatar_url"];
+            let point = timeline.put_member(user, Membership::Join, content)?;
+            if has_own_avatar {
+                uploads::attach(timeline.context, room, point)?;
+            }
         }
     }
     Ok(())
@@ -374,7 +396,12 @@ impl<V: View> Timeline<'_, '_, V> {
             _ => (Membership::Leave, json!({})),
         };
         let before = read.row(at::MatrixMember { user, room })?;
-        if before.map_or(Membership::Leave, |row| row.membership) != membership {
+        let was = before.map_or(Membership::Leave, |row| row.membership);
+        // A knock has no native form.
+        if was != membership && (was, membership) != (Membership::Knock, Membership::Leave) {
+            if is_matrix && membership == Membership::Join {
+                nicknames::note(self.context, room, user, &content)?;
+            }
             let actor = self.sender;
             self.sender = if membership == Membership::Join { user } else { actor };
             self.put_member(user, membership, content)?;

@@ -89,3 +89,10 @@ pub(crate) struct RoomAliasRow {}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct PublishedRow {}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct KnockRow {}
+
+/// Whether the member has chosen the display name, and the avatar. The values are in the member event.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct NicknameRow(pub(super) [bool; 2]);

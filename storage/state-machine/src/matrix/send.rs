@@ -2,9 +2,11 @@
 
 mod gate;
 mod html;
+pub(crate) mod knocks;
 mod member;
 mod mentions;
 mod message;
+pub(super) mod nicknames;
 pub(crate) mod redaction;
 mod state;
 

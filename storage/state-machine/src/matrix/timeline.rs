@@ -5,7 +5,9 @@ mod words;
 
 use serde_json::{Value, json};
 
-use super::rows::{RelatedRow, StateLogRow};
+pub(super) use self::words::kept_by_redaction;
+use super::create::preferences;
+use super::rows::{KnockRow, RelatedRow, StateLogRow};
 use super::visibility;
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::{HISTORY_VISIBILITY, MEMBER, POWER_LEVELS, REACTION, REDACTION};
@@ -167,7 +169,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
                 false => self.context.put(key, &own),
             }
         }
-        let kept = redacted_content(&event).to_string();
+        let kept = kept_by_redaction(&self.context.read(), room, &event)?.to_string();
         if let Some(key) = self.current_key(point, &event)? {
             self.count_state(&event.kind, key, Some(event.inline_content()), &kept);
             self.store(Touched::Timeline { room });
@@ -176,7 +178,9 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         if let StoredContent::Inline(content) = &mut event.content {
             *content = kept;
         }
-        event.redacts = None;
+        if event.redacts.is_some() && !room_state::has_version_11(&self.context.read(), room)? {
+            event.redacts = None;
+        }
         event.redacted_by.get_or_insert(redaction);
         self.context.put(at::Timeline { room, point }, &event);
         Ok(redaction)
@@ -273,12 +277,21 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
                 (true, Membership::Leave | Membership::Ban) => Some(event),
                 _ => before.and_then(|before| before.departed),
             },
-            is_forgotten: !is_joined && membership != Membership::Invite && before.is_some_and(|row| row.is_forgotten),
+            is_forgotten: matches!(membership, Membership::Leave | Membership::Ban)
+                && before.is_some_and(|row| row.is_forgotten),
             is_direct: read.room(room)?.kind == RoomKind::Direct,
             returned: before.map(|before| before.returned).unwrap_or_default(),
         };
         if let Some(stay) = row.stay.filter(|_| is_joined != was(Membership::Join)) {
             self.record_stay(user, stay)?;
+        }
+        if membership == Membership::Knock {
+            self.context.put_invisible(at::Knock { room, user }, &KnockRow {});
+        } else if was(Membership::Knock) {
+            self.context.delete_invisible(at::Knock { room, user });
+        }
+        if is_joined && !self.row.is_native && before.is_none_or(|before| before.stay.is_none()) {
+            preferences::carry_over(self.context, user, room)?;
         }
         self.row.invited += u64::from(membership == Membership::Invite);
         self.row.invited -= u64::from(was(Membership::Invite));
@@ -309,7 +322,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
     }
 }
 
-/// Returns what a redaction leaves of an event. The other events of which something would stay cannot be redacted.
+/// Returns the content of an event without all but its membership.
 pub(super) fn redacted_content(event: &TimelineRow) -> Value {
     match event.kind == MEMBER && event.state_key.is_some() {
         true => json!({ "membership": room_state::parse(event.inline_content())["membership"] }),

@@ -5,8 +5,9 @@ use serde_json::{Value, json};
 
 use super::devices::key_changes;
 use super::rows::{AliasRow, MatrixReceiptsRow, PublishedRow};
+use super::send::nicknames;
 use super::timeline::Timeline;
-use super::{directory, enable, mirror, users};
+use super::{directory, enable, mirror};
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::MEMBER;
 use crate::access::history::{MatrixMemberRow, Membership, Stay};
@@ -117,7 +118,7 @@ fn return_with_room<V: View>(
     if read.row(at::MatrixUser { user })?.unwrap_or_default().keys_rev > undeleted {
         key_changes::announce(context, user)?;
     }
-    let profile = profile_since(&context.read(), user, row.event)?;
+    let profile = profile_since(context, room, user, row.event)?;
     let mut timeline = Timeline::require(context, room)?;
     timeline.mark_returned(user, row);
     if let Some(profile) = profile {
@@ -151,9 +152,22 @@ fn return_after_leave<V: View>(
 }
 
 /// Returns the user's profile, if it has changed after the event.
-fn profile_since<V: View>(read: &Reader<'_, V>, user: UserId, event: Point) -> Result<Option<Value>, Fatal> {
-    let has_changed = read.row(at::MatrixUser { user })?.unwrap_or_default().profile_rev.0 > event.rev;
-    has_changed.then(|| users::profile(read, user)).transpose()
+fn profile_since<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    user: UserId,
+    event: Point,
+) -> Result<Option<Value>, Fatal> {
+    let has_changed = context
+        .read()
+        .row(at::MatrixUser { user })?
+        .unwrap_or_default()
+        .profile_rev
+        .0
+        > event.rev;
+    has_changed
+        .then(|| nicknames::profile_in(context, room, user, event))
+        .transpose()
 }
 
 /// Call it when an invitation is back.
@@ -248,7 +262,7 @@ impl<V: View> Timeline<'_, '_, V> {
     fn repeat_member(&mut self, user: UserId, membership: Membership, point: Point) -> Result<(), Fatal> {
         let (read, room) = (self.context.read(), self.room);
         let event = read.unrestricted().require(at::Timeline { room, point })?;
-        let profile = profile_since(&read, user, point)?.filter(|_| membership == Membership::Join);
+        let profile = profile_since(self.context, room, user, point)?.filter(|_| membership == Membership::Join);
         let content = profile.unwrap_or_else(|| room_state::parse(event.inline_content()));
         self.sender = event.sender;
         self.put_member(user, membership, content).map(drop)

@@ -7,12 +7,14 @@ use crate::engine::rejection::{Code, Stop};
 use crate::lists::refusals::Refusal;
 use crate::matrix::account_data::{ITEM_BYTES_MAX, USER_DATA_BYTES_MAX};
 use crate::matrix::app_services::SERVICES_MAX;
+use crate::matrix::create::upgrade::BANS_MAX;
 use crate::matrix::devices::key_backup::USER_BACKUP_BYTES_MAX;
 use crate::matrix::devices::keys::{ALGORITHMS_MAX, ONE_TIME_KEYS_MAX, SIGNED_BYTES_MAX};
 use crate::matrix::devices::to_device::REQUEST_BYTES_MAX;
 use crate::matrix::directory::ROOM_ALIASES_MAX;
 use crate::matrix::pushers::PUSHERS_MAX;
 use crate::matrix::send::STATE_BYTES_MAX;
+use crate::matrix::send::knocks::KNOCKS_MAX;
 
 /// One kind of refusal. It is stored, so tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -63,6 +65,10 @@ pub enum MatrixRefusal {
     UserIdTaken,
     #[doc(hidden)]
     NotHighestLevel,
+    #[doc(hidden)]
+    TooManyKnocks,
+    #[doc(hidden)]
+    TooManyBans,
 }
 
 impl MatrixRefusal {
@@ -78,6 +84,8 @@ impl MatrixRefusal {
             | Self::NotInRoom
             | Self::LevelTooLow
             | Self::NotHighestLevel
+            | Self::TooManyKnocks
+            | Self::TooManyBans
             | Self::FixedInNativeRoom
             | Self::FixedState
             | Self::StateOfOtherUser
@@ -141,6 +149,8 @@ impl MatrixRefusal {
             Self::StillInRoom => "leave the room before you forget it",
             Self::DuplicateReaction => "you have already reacted to the message with this key",
             Self::TooManyReactions => return format!("you may react to a message with at most {KEYS_MAX} keys"),
+            Self::TooManyKnocks => return format!("{KNOCKS_MAX} users wait at this room already: try again later"),
+            Self::TooManyBans => return format!("a room with more than {BANS_MAX} bans cannot be upgraded"),
             Self::NoAlias => "there is no such alias on this server",
             Self::AliasOfOtherRoom => "an alias does not point to this room",
             Self::ReservedName => "names that begin with `matrix:` are reserved for the rooms of Matrix clients",

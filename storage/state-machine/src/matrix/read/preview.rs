@@ -1,11 +1,14 @@
 //! What the caller may learn of rooms and of users without being in a room with them.
 
+use serde_json::Value;
+
 use super::{Event, PublicRoom, Snapshot};
-use crate::access::event_kinds::SPACE_CHILD;
-use crate::access::room_state::RoomStateRow;
+use crate::access::event_kinds::{CREATE, SPACE_CHILD};
+use crate::access::room_state::{RoomStateRow, state_content};
 use crate::access::rooms::may_preview;
 use crate::accounts::blocks;
 use crate::engine::prelude::*;
+use crate::matrix::create;
 
 impl Snapshot<'_> {
     /// Returns a room that the caller is in, is invited to, may join or may read.
@@ -16,6 +19,17 @@ impl Snapshot<'_> {
         };
         let (found, preview) = (read.require(at::RoomName { name: &name })?, self.public_room(room)?);
         Ok(may_preview(read, who, &name, &found, preview.is_world_readable)?.then_some(preview))
+    }
+
+    #[doc(hidden)]
+    pub fn room_version(&self, PublicRoom { room, .. }: &PublicRoom) -> Result<Value, Fatal> {
+        Ok(state_content(&self.read, *room, CREATE)?["room_version"].take())
+    }
+
+    /// Returns the versions that a new room may have.
+    #[doc(hidden)]
+    pub fn room_versions(&self) -> Result<&'static [&'static str], Fatal> {
+        Ok(create::room_versions(self.read.version()?))
     }
 
     /// Returns the events that name the rooms in a space.

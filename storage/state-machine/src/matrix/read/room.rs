@@ -19,6 +19,7 @@ use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, MEMBER, NAME, TOPIC};
 use crate::access::history::{MatrixRoomRow, Membership};
 use crate::access::room_state::state_event;
+use crate::access::rooms::takes_knocks;
 use crate::access::stays::History;
 use crate::chat::history::visibility::of_outsider;
 use crate::engine::prelude::*;
@@ -59,6 +60,14 @@ pub struct OwnMembership {
     pub is_forgotten: bool,
     /// Whether this is a native direct room.
     pub is_direct: bool,
+}
+
+impl OwnMembership {
+    /// Returns whether the caller is invited or has knocked, and so sees only a part of the room's state.
+    #[doc(hidden)]
+    pub fn is_waiting(&self) -> bool {
+        matches!(self.membership, Membership::Invite | Membership::Knock)
+    }
 }
 
 impl Snapshot<'_> {
@@ -110,17 +119,22 @@ impl Snapshot<'_> {
         Ok(event)
     }
 
-    /// Returns the state that tells an invited caller about the room, or nothing if the caller is not invited.
+    /// Returns the state that tells an invited or knocking caller about the room, and nothing for other callers.
     pub fn invite_state(&self, room: RoomId, own: &OwnMembership) -> Result<Vec<Event>, Fatal> {
-        if own.membership != Membership::Invite {
+        if !own.is_waiting() {
             return Ok(Vec::new());
         }
         let invitation = self.own_member_event(room, own)?;
         let inviter = invitation.sender_number.to_string();
         let kinds = [CREATE, NAME, AVATAR, TOPIC, JOIN_RULES, CANONICAL_ALIAS, ENCRYPTION].map(|kind| (kind, ""));
+        // Nobody has agreed to a knock, so it shows no later changes of a room that has closed.
+        let sees_changes = own.membership == Membership::Invite || takes_knocks(&self.read, room)?;
         let mut events = Vec::new();
         for (kind, key) in kinds.into_iter().chain([(MEMBER, inviter.as_str())]) {
-            if let Some((point, row)) = state_event(&self.read, room, kind, key)? {
+            if let Some((point, row)) = state_event(&self.read, room, kind, key)?
+                && point != own.event
+                && (sees_changes || point < own.event)
+            {
                 events.push(self.inline_event(room, point, row)?);
             }
         }

@@ -1,14 +1,17 @@
-//! Member events: joining, inviting, leaving, kicking and banning, and a member's profile in one room.
+//! Member events: joining, knocking, inviting, leaving, kicking and banning, and a member's profile in one room.
 
 use serde_json::{Value, json};
 
+use super::{knocks, nicknames};
 use crate::access::bans;
 use crate::access::event_ids::Point;
-use crate::access::history::Membership::{self, Ban, Join, Leave};
+use crate::access::history::Membership::{self, Ban, Join, Knock, Leave};
+use crate::access::roles::RoomAccess;
+use crate::access::rooms::visible_target;
 use crate::chat::invitations::Invite;
 use crate::chat::members::{PutMember, RemoveMember};
 use crate::engine::prelude::*;
-use crate::engine::version::WRITE_GATE;
+use crate::engine::version::{MATRIX_ROOMS, WRITE_GATE};
 use crate::entity::{Role, RoomKind};
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::timeline::Timeline;
@@ -29,6 +32,7 @@ pub(super) fn put<V: View>(
 ) -> Result<Point, Stop> {
     let (read, who) = (context.read(), &context.caller);
     let wanted = content["membership"].as_str().and_then(Membership::parse);
+    let wanted = wanted.filter(|wanted| *wanted != Knock || context.version >= MATRIX_ROOMS);
     let wanted = wanted.ok_or(MatrixRefusal::InvalidValue)?;
     MatrixRefusal::InvalidValue.unless(content.to_string().len() <= CONTENT_BYTES_MAX)?;
     let target = users::find_named(&read, user_id)?;
@@ -43,14 +47,15 @@ pub(super) fn put<V: View>(
     }
     // The policy may hide the user, who then seems not to exist.
     let target = target
-        .map(|(_, name)| read.visible_user(who, &name))
+        .map(|(_, name)| visible_target(&read, who, room, &name))
         .transpose()?
         .flatten();
-    let (id, user) = match target {
-        Some(target) => (target.id, target.name),
+    let target = match target {
+        Some(target) => target,
         None if wanted == Leave => return Err(MatrixRefusal::WrongMembership.into()),
         None => return Err(MatrixRefusal::NoUser.into()),
     };
+    let (id, user) = (target.id, target.name.clone());
     undo::members::restore_now(context, (room, &name), id)?;
     let before = context.read().row(at::MatrixMember { user: id, room })?;
     let was = before.map_or(Leave, |row| row.membership);
@@ -77,6 +82,14 @@ pub(super) fn put<V: View>(
                 invited: false,
             },
         )?),
+        (Leave | Ban | Knock, Knock, true) => knocks::admit(context, &name, &found)?,
+        (Knock, Leave, true) => {}
+        (Knock, Leave, false) => {
+            let read = context.read();
+            RoomAccess::of(&read, &context.caller, &name, &found)?
+                .about(&read, &target)?
+                .check_withdraw()?;
+        }
         (Leave | Ban, Leave, true) => return Ok(before.ok_or(MatrixRefusal::NotInRoom)?.event),
         (Ban, Leave, false) => drop(run_native(
             context,
@@ -86,7 +99,7 @@ pub(super) fn put<V: View>(
                 ban: None,
             },
         )?),
-        (Leave | Ban | Membership::Invite, Membership::Invite, false) => {
+        (Leave | Ban | Knock | Membership::Invite, Membership::Invite, false) => {
             run_native(
                 context,
                 Invite {
@@ -114,11 +127,14 @@ pub(super) fn put<V: View>(
                 },
             )?;
         }
-        (Join, _, _) | (_, _, false) => return Err(MatrixRefusal::WrongMembership.into()),
+        (Join, _, _) | (_, Knock, _) | (_, _, false) => return Err(MatrixRefusal::WrongMembership.into()),
         _ => return Err(MatrixRefusal::NotInRoom.into()),
     }
     if context.version >= WRITE_GATE && invites_to_direct_chat(&content) && context.read().tail(room)?.members == 1 {
         mark_direct_chat(context, room)?;
+    }
+    if wanted == Join {
+        nicknames::note(context, room, id, &content)?;
     }
     let mut timeline = Timeline::require(context, room)?;
     let point = timeline.put_member(id, wanted, content)?;
@@ -177,7 +193,7 @@ fn set_profile<V: View>(
     for field in ["displayname", "avatar_url"] {
         match content.get(field) {
             Some(value) => MatrixRefusal::InvalidValue.unless(value.is_string() || value.is_null())?,
-            None if matches!(wanted, Join | Membership::Invite) && profile[field].is_string() => {
+            None if matches!(wanted, Join | Knock | Membership::Invite) && profile[field].is_string() => {
                 content[field] = profile[field].clone();
             }
             None => {}

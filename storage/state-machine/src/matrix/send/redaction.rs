@@ -4,22 +4,21 @@ use serde_json::{Value, json};
 
 use super::{html, state};
 use crate::access::event_ids::Point;
-use crate::access::event_kinds::{CREATE, ENCRYPTION, HISTORY_VISIBILITY, JOIN_RULES, NAME, POWER_LEVELS};
+use crate::access::event_kinds::{CREATE, ENCRYPTION, HISTORY_VISIBILITY, JOIN_RULES, NAME, POWER_LEVELS, RETENTION};
+use crate::access::levels::{self, Power};
 use crate::access::roles::RoomAccess;
-use crate::access::room_state::{Relation, StoredContent, TimelineRow, Transaction, parse, state_event};
+use crate::access::room_state::{self, Relation, StoredContent, TimelineRow, Transaction, parse, state_event};
 use crate::access::stays::History;
 use crate::chat::edits::{self, RedactMessage};
 use crate::chat::messages::formatting;
 use crate::chat::reactions;
 use crate::engine::prelude::*;
-use crate::engine::version::FORMATTING;
+use crate::engine::version::{FORMATTING, MATRIX_ROOMS};
 use crate::lists::refusals::matrix::MatrixRefusal;
-use crate::matrix::timeline::{Timeline, related_key};
+use crate::matrix::timeline::{Timeline, kept_by_redaction, related_key};
 use crate::matrix::{NativeRoom, messages, run_native};
 use crate::policy::quota;
 
-/// The state events that decide a room's rules. A redaction would change those rules for clients only.
-const RULES: [&str; 5] = [CREATE, ENCRYPTION, HISTORY_VISIBILITY, JOIN_RULES, POWER_LEVELS];
 /// The maximum size of a redaction's content. A redaction is never refused for a quota, so it must be small.
 const CONTENT_BYTES_MAX: usize = 2 << 10;
 
@@ -66,7 +65,10 @@ pub(super) fn send<V: View>(
         })?
         .ok_or(MatrixRefusal::NoEvent)?;
     access.check_redact(event.sender == who.id)?;
-    MatrixRefusal::FixedState.unless(event.state_key.is_none() || !RULES.contains(&event.kind.as_str()))?;
+    if event.state_key.is_some() {
+        redact_rule(context, room, target, &event)?;
+    }
+    let read = context.read();
     match event.content {
         // Without this, redactions of redactions would be an unlimited way to write.
         _ if event.redacts.is_some() || event.redacted_by.is_some() => quota::charge_messages(context, 1, 0)?,
@@ -85,6 +87,37 @@ pub(super) fn send<V: View>(
     }
     let mut timeline = Timeline::require(context, id)?.with_transaction(transaction);
     Ok(timeline.redact(target, event, content)?)
+}
+
+/// A redaction that changes a rule of the room needs the right to change that rule.
+fn redact_rule<V: View>(
+    context: &mut Context<'_, V>,
+    room: &NativeRoom,
+    point: Point,
+    event: &TimelineRow,
+) -> Result<(), Stop> {
+    let (read, who, id, kind) = (context.read(), &context.caller, room.found.room, event.kind.as_str());
+    // Some clients would stop encrypting.
+    MatrixRefusal::FixedState.unless(![CREATE, ENCRYPTION].contains(&kind))?;
+    if context.version < MATRIX_ROOMS {
+        return MatrixRefusal::FixedState.unless(![HISTORY_VISIBILITY, JOIN_RULES, POWER_LEVELS].contains(&kind));
+    }
+    if state_event(&read, id, kind, "")?.is_none_or(|(current, _)| current != point) {
+        return Ok(());
+    }
+    let (before, after) = (parse(event.inline_content()), kept_by_redaction(&read, id, event)?);
+    let age_ms = read.room(id)?.retention.0.and_then(|retention| retention.age_ms);
+    match kind {
+        POWER_LEVELS if levels::redactable(&before) != levels::redactable(&after) => {
+            MatrixRefusal::FixedInNativeRoom.unless(room.found.is_matrix.0)?;
+            let (power, own_id) = (Power::of(&read, who, &room.found)?, room_state::id_of(&read, who.id)?);
+            MatrixRefusal::LevelTooLow.unless(power.may_set_state(kind) && power.may_replace_levels(&own_id, &after))
+        }
+        RETENTION if age_ms.is_some_and(|age_ms| before["max_lifetime"] == age_ms) => {
+            state::set_retention(context, room, &after)
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Removes from a restored event what it has lost in a `later` state. Native reactions must have been compared before.

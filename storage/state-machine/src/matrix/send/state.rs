@@ -1,11 +1,14 @@
-//! State events other than members. The name, the pins, the join rule and the power levels also have a native form.
+//! State events other than members. The name, the pins, the join rule, the retention and the power levels also have
+//! a native form.
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
 
 use crate::access::event_ids::{EventId, Point};
-use crate::access::event_kinds::{CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, NAME, PINNED_EVENTS, POWER_LEVELS};
+use crate::access::event_kinds::{
+    CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, NAME, PINNED_EVENTS, POWER_LEVELS, REDACTION, RETENTION,
+};
 use crate::access::levels::{self, Power};
 use crate::access::pinned;
 use crate::access::room_state::{self, state_event};
@@ -15,9 +18,10 @@ use crate::chat::members::{self, PutMember};
 use crate::chat::pins::{self, PinMessage};
 use crate::chat::posting::UpdatePosting;
 use crate::chat::rooms::UpdateRoom;
+use crate::chat::rooms::retention::RetentionPatch;
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
-use crate::engine::version::{STAYS, WRITE_GATE};
+use crate::engine::version::{MATRIX_ROOMS, STAYS, WRITE_GATE};
 use crate::entity::{Join, Role, Senders};
 use crate::fields;
 use crate::lists::refusals::matrix::MatrixRefusal;
@@ -38,6 +42,8 @@ pub(super) fn put<V: View>(
     let (read, who, id) = (context.read(), &context.caller, room.found.room);
     let (power, own_id) = (Power::of(&read, who, &room.found)?, room_state::id_of(&read, who.id)?);
     MatrixRefusal::FixedState.unless(kind != CREATE)?;
+    // Clients would obey the `redacts` in its content, which nobody has checked.
+    MatrixRefusal::InvalidValue.unless(kind != REDACTION || !room_state::has_version_11(&read, id)?)?;
     MatrixRefusal::FixedInNativeRoom.unless(room.found.is_matrix.0 || kind != ENCRYPTION)?;
     MatrixRefusal::LevelTooLow.unless(power.may_set_state(kind))?;
     MatrixRefusal::StateOfOtherUser.unless(!key.starts_with('@') || key == own_id)?;
@@ -59,6 +65,11 @@ pub(super) fn put<V: View>(
         MatrixRefusal::StateTooLarge.unless(all_pins.to_string().len() <= content::EVENT_BYTES_MAX)?;
         content = &all_pins;
     }
+    // An equal event may be from before retention had an effect.
+    if (kind, key) == (RETENTION, "") && context.version >= MATRIX_ROOMS {
+        set_retention(context, room, content)?;
+    }
+    let read = context.read();
     let (text, current) = (content.to_string(), state_event(&read, id, kind, key)?);
     if let Some((point, _)) = current.as_ref().filter(|(_, event)| event.inline_content() == text) {
         return Ok(*point);
@@ -107,6 +118,24 @@ pub(super) fn set_title<V: View>(
     let update = UpdateRoom {
         room: room.name.clone(),
         title: title.map_or(Patch::Remove, |title| Patch::Set(title.to_owned())),
+        ..UpdateRoom::default()
+    };
+    run_native(context, update).map(drop)
+}
+
+/// Sets the native limit on the age of messages, or removes it.
+pub(super) fn set_retention<V: View>(
+    context: &mut Context<'_, V>,
+    room: &NativeRoom,
+    content: &Value,
+) -> Result<(), Stop> {
+    let (min, max) = (&content["min_lifetime"], &content["max_lifetime"]);
+    let is_ordered = min.as_u64().unwrap_or(0) <= max.as_u64().unwrap_or(u64::MAX);
+    MatrixRefusal::InvalidValue.unless(is_ordered && [min, max].iter().all(|it| it.is_null() || it.is_u64()))?;
+    let (age_ms, messages) = (max.as_u64().map_or(Patch::Remove, Patch::Set), Patch::Keep);
+    let update = UpdateRoom {
+        room: room.name.clone(),
+        retention: Since(Patch::Set(RetentionPatch { age_ms, messages })),
         ..UpdateRoom::default()
     };
     run_native(context, update).map(drop)

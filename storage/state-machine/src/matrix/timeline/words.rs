@@ -8,6 +8,8 @@ use crate::access::event_kinds::*;
 use crate::access::room_state::{self, Relation, StoredContent, TimelineRow, state_name};
 use crate::chat::reactions;
 use crate::engine::prelude::*;
+use crate::engine::version::MATRIX_ROOMS;
+use crate::matrix::content;
 use crate::matrix::mirror::matrix_name;
 use crate::policy::enforce::has_strict_deletion;
 
@@ -38,6 +40,7 @@ fn needed_fields(event: &TimelineRow) -> Option<&'static [&'static str]> {
         (ENCRYPTION, Some("")) => &["algorithm", "rotation_period_ms", "rotation_period_msgs"],
         (CANONICAL_ALIAS, Some("")) => &["alias", "alt_aliases"],
         (PINNED_EVENTS, Some("")) => &["pinned"],
+        (RETENTION, Some("")) => &["max_lifetime", "min_lifetime"],
         (TOMBSTONE, Some("")) => &["replacement_room"],
         (SPACE_CHILD | "m.space.parent", Some(key)) if key.starts_with('!') => {
             &["via", "order", "suggested", "canonical"]
@@ -54,6 +57,24 @@ fn needed_content(event: &TimelineRow) -> Option<Value> {
             .filter_map(|field| Some((*field, content.get(field)?.clone())))
             .collect(),
     )
+}
+
+/// Returns what a redaction leaves of an event, by the algorithm of the room's version.
+pub(crate) fn kept_by_redaction<V: View>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    event: &TimelineRow,
+) -> Result<Value, Fatal> {
+    let is_rule = [HISTORY_VISIBILITY, JOIN_RULES, POWER_LEVELS].contains(&event.kind.as_str())
+        && read.version()? >= MATRIX_ROOMS;
+    let Some(mut kept) = needed_content(event).filter(|_| is_rule) else {
+        return Ok(redacted_content(event));
+    };
+    content::remove(&mut kept, &["notifications"]);
+    if !room_state::has_version_11(read, room)? {
+        content::remove(&mut kept, &["invite"]);
+    }
+    Ok(kept)
 }
 
 /// Returns whether the event's type and state key are from the specification, so that they hold no text of the sender.

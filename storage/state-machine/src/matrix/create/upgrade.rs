@@ -1,0 +1,225 @@
+//! Replaces a Matrix room by a new one. It is one command, so nobody sees the new room without its bans and settings.
+//!
+//! The caller needs only the level for the tombstone. What is copied gives nobody a right that they did not have.
+
+use serde_json::json;
+
+use super::{CreateMatrixRoom, room_versions};
+use crate::access::bans::BanRow;
+use crate::access::event_ids::{self, EventId};
+use crate::access::event_kinds::*;
+use crate::access::history::{Membership, PredecessorRow};
+use crate::access::levels::{self, Power};
+use crate::access::room_state::{self, RoomStateRow, parse, state_content, state_event, state_name};
+use crate::accounts::users::patch_attributes;
+use crate::chat::{checks, rooms};
+use crate::engine::command::Patch;
+use crate::engine::prelude::*;
+use crate::engine::version::MATRIX_ROOMS;
+use crate::entity::Senders;
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::matrix::send::{self, SendEvent};
+use crate::matrix::timeline::Timeline;
+use crate::matrix::{NativeRoom, begin, content, directory, uploads};
+use crate::policy::quota;
+
+/// The maximum number of bans that an upgrade copies. The upgrade of a room with more is refused.
+pub(crate) const BANS_MAX: usize = 2000;
+/// The state that the new room gets, beside the power levels and the children of a space.
+const COPIED: [&str; 10] = [
+    JOIN_RULES,
+    HISTORY_VISIBILITY,
+    GUEST_ACCESS,
+    ENCRYPTION,
+    SERVER_ACL,
+    RETENTION,
+    NAME,
+    TOPIC,
+    AVATAR,
+    CANONICAL_ALIAS,
+];
+
+/// Upgrades a room. The answer is the new room's create event. A caller who repeats their upgrade gets the same room.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct UpgradeRoom {
+    room: RoomId,
+    version: String,
+}
+
+impl UpgradeRoom {
+    pub fn new(room: RoomId, version: String) -> Self {
+        Self { room, version }
+    }
+
+    /// Returns the answer of the room's last upgrade, if it was this one and the caller is still in the new room.
+    fn earlier_answer<V: View>(&self, context: &Context<'_, V>, server_name: &str) -> Result<Option<EventId>, Fatal> {
+        let (read, who) = (context.read(), &context.caller);
+        let tombstone = state_content(&read, self.room, TOMBSTONE)?;
+        if let Some(id) = tombstone["replacement_room"].as_str()
+            && let Some(room) = event_ids::parse_room_id(id, server_name)
+            && read.has_room(room)?
+            && read.member(room, who.id, &who.name)?.is_some()
+            && read
+                .row(at::Predecessor { room })?
+                .is_some_and(|row| row.room == self.room)
+            && let Some((point, create)) = state_event(&read, room, CREATE, "")?
+            && create.sender == who.id
+            && parse(create.inline_content())["room_version"] == self.version
+        {
+            return Ok(Some(EventId::new(room, point)));
+        }
+        Ok(None)
+    }
+}
+
+impl Rules for UpgradeRoom {
+    const PROPERTIES: Properties = Properties::new(MATRIX_ROOMS, Guests::Refused).long();
+    const IN_MATRIX: InMatrix = InMatrix::OwnEvents;
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        content::check_id("a room version", &self.version)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<EventId>, Stop> {
+        begin(context)?;
+        MatrixRefusal::InvalidValue.unless(room_versions(context.version).contains(&self.version.as_str()))?;
+        let (read, old, new) = (context.read(), self.room, context.system.next_room);
+        let found = NativeRoom::joined(&read, &context.caller, old)?.found;
+        MatrixRefusal::FixedInNativeRoom.unless(found.is_matrix.0)?;
+        let server_name = room_state::server_name(&read)?;
+        if let Some(answer) = self.earlier_answer(context, &server_name)? {
+            return Ok(Applied { answer, replayed: true });
+        }
+        let (power, before) = (
+            Power::of(&read, &context.caller, &found)?,
+            state_content(&read, old, CREATE)?,
+        );
+        let checked_as = checks::named_rooms(&read, old)?;
+
+        let [old_id, new_id] = [old, new].map(|room| event_ids::room_id(room, &server_name));
+        let tombstone = json!({ "body": "This room has been replaced", "replacement_room": new_id });
+        let tombstone = send::store(context, SendEvent::state(old, TOMBSTONE, "", &tombstone), None)?;
+        let predecessor = json!({ "room_id": old_id, "event_id": EventId::new(old, tombstone).to_string() });
+        let mut create = json!({ "room_version": self.version, "predecessor": predecessor });
+        for field in ["m.federate", "type"] {
+            if let Some(value) = before.get(field) {
+                create[field] = value.clone();
+            }
+        }
+        context.put_invisible(at::Predecessor { room: new }, &PredecessorRow { room: old, checked_as });
+        let created = CreateMatrixRoom::new(&create, &power.levels).apply(context)?;
+        let name = copy_settings(context, &found, new)?;
+        copy_state(context, old, new, before["type"] == "m.space")?;
+        copy_bans(context, old, new)?;
+        directory::move_listing(context, old, new)?;
+        close(context, old, &power, &name)?;
+        Ok(created)
+    }
+}
+
+impl Idempotent for UpgradeRoom {
+    fn to_record(event: &EventId, _now_ms: u64) -> StoredResult {
+        StoredResult::MatrixEvent(*event)
+    }
+
+    fn replay<V: View>(&self, stored: StoredResult, _now: &mut ReplayContext<'_, V>) -> Result<EventId, Stop> {
+        send::replay(stored)
+    }
+}
+
+/// Copies the native settings, and returns the new room's native name.
+fn copy_settings<V: View>(context: &mut Context<'_, V>, old: &RoomNameRow, new: RoomId) -> Result<String, Fatal> {
+    let (from, mut row) = (context.read().room(old.room)?, context.read().room(new)?);
+    (row.title, row.join, row.retention, row.posting) = (from.title, from.join, from.retention, from.posting);
+    let key = at::RoomName { name: &row.name };
+    let mut found = context.read().require(key)?;
+    (found.has_bans, found.is_direct_chat) = (old.has_bans, old.is_direct_chat);
+    context.put_invisible(key, &found);
+    rooms::replace_settings(context, new, &row)?;
+    Ok(row.name)
+}
+
+fn copy_state<V: View>(context: &mut Context<'_, V>, room: RoomId, new: RoomId, is_space: bool) -> Result<(), Stop> {
+    let mut names = COPIED.map(|kind| (kind, String::new())).to_vec();
+    if is_space {
+        // The keys of children are room ids, which begin with `!`.
+        let [from, to] = ["!", "\""].map(|key| {
+            let name = &state_name(SPACE_CHILD, key);
+            at::RoomState { room, name }.encode(context.space)
+        });
+        names.extend(
+            context
+                .read()
+                .map_rows(from..to, false, usize::MAX, |key, _: RoomStateRow| {
+                    Ok((
+                        SPACE_CHILD,
+                        at::RoomState::decode(key)?.name[SPACE_CHILD.len() + 1..].to_owned(),
+                    ))
+                })?,
+        );
+    }
+    for (kind, key) in names {
+        let text = match state_event(&context.read(), room, kind, &key)? {
+            Some((_, event)) if kind != SPACE_CHILD || event.inline_content() != "{}" => {
+                event.inline_content().to_owned()
+            }
+            // Synapse adds this. It has no effect here, because Matrix's guests are not served.
+            None if kind == GUEST_ACCESS => json!({ "guest_access": "can_join" }).to_string(),
+            _ => continue,
+        };
+        quota::charge_messages(context, 0, text.len())?;
+        let point = Timeline::require(context, new)?.put_state(kind, &key, &parse(&text))?;
+        uploads::attach(context, new, point)?;
+    }
+    Ok(())
+}
+
+/// Copies the bans with their ends, also those of deleted accounts. The caller is the sender of their events.
+fn copy_bans<V: View>(context: &mut Context<'_, V>, old: RoomId, room: RoomId) -> Result<(), Stop> {
+    let with_user = |key: &[u8], row: BanRow| Ok((at::Ban::decode(key)?.user, row));
+    let mut bans = context
+        .read()
+        .map_group(&KeyGroup::of::<at::Ban>(old), BANS_MAX + 1, with_user)?;
+    MatrixRefusal::TooManyBans.unless(bans.len() <= BANS_MAX)?;
+    bans.retain(|(_, ban)| ban.expires_ms.is_none_or(|end| end > context.now_ms()));
+    for (user, ban) in bans {
+        context.put_invisible(at::Ban { room, user }, &ban);
+        let member = context.read().row(at::MatrixMember { user, room: old })?;
+        if let Some(member) = member.filter(|member| member.membership == Membership::Ban) {
+            let key = at::Timeline {
+                room: old,
+                point: member.event,
+            };
+            let event = context.read().unrestricted().require(key)?;
+            quota::charge_messages(context, 0, event.inline_content().len())?;
+            let mut timeline = Timeline::require(context, room)?;
+            timeline.put_member(user, Membership::Ban, parse(event.inline_content()))?;
+            timeline.mirror_member(user)?;
+        }
+    }
+    Ok(())
+}
+
+/// Tells `/v1` where the room goes on. If the caller may change the levels, the room also becomes read-only.
+fn close<V: View>(context: &mut Context<'_, V>, room: RoomId, power: &Power, successor: &str) -> Result<(), Stop> {
+    let (mut row, own_id) = (
+        context.read().room(room)?,
+        room_state::id_of(&context.read(), context.caller.id)?,
+    );
+    let mut closed = power.levels.clone();
+    levels::set_replaced(&mut closed);
+    if power.may_set_state(POWER_LEVELS) && power.may_replace_levels(&own_id, &closed) {
+        Timeline::require(context, room)?.put_state(POWER_LEVELS, "", &closed)?;
+        row.posting.0.send = Senders::Moderators;
+    }
+    patch_attributes(
+        &mut row.attributes,
+        Patch::Set(json!({ "replaced_by": successor }).to_string()),
+    )?;
+    Ok(rooms::replace_settings(context, room, &row)?)
+}
