@@ -12,6 +12,7 @@ use quorate_state_machine::matrix::{GetMatrix, RoomIndex};
 
 use crate::app_services::AppServices;
 use crate::error::Error;
+use crate::push::counts::CountCache;
 use crate::sync::devices::SyncNotes;
 use crate::sync::indexing::INDEXED_ROOMS_MIN;
 use crate::sync::notifier::Notifier;
@@ -20,6 +21,7 @@ pub(crate) struct App {
     pub(crate) service: Arc<Service>,
     pub(crate) notifier: Arc<Notifier>,
     pub(crate) room_index: Arc<RoomIndex>,
+    pub(crate) counts: Arc<CountCache>,
     pub(crate) sync_notes: SyncNotes,
     pub(crate) app_services: AppServices,
     /// Set once this node has seen that the API is ready. It never changes.
@@ -32,6 +34,7 @@ impl App {
             service,
             notifier: Arc::default(),
             room_index: Arc::new(RoomIndex::new(INDEXED_ROOMS_MIN)),
+            counts: Arc::default(),
             sync_notes: SyncNotes::default(),
             app_services: AppServices::default(),
             server_name: OnceLock::new(),

@@ -1,4 +1,4 @@
-//! Runs the tasks that only the leader has: one that notifies pushers, and one for each application service.
+//! Runs the tasks that only the leader has: two that notify pushers, and one for each application service.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -14,6 +14,8 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::app::App;
 use crate::app_services::transactions;
+use crate::push::badges::{self, Badges};
+use crate::push::counts::CountCache;
 use crate::push::sender;
 
 /// How often the node checks whether it leads, and which tasks are needed.
@@ -25,6 +27,8 @@ pub(crate) const RETRY_PAUSE: Duration = Duration::from_millis(100);
 pub(crate) struct Leader {
     pub(crate) service: Arc<Service>,
     pub(crate) server_name: String,
+    pub(crate) counts: Arc<CountCache>,
+    pub(crate) badges: Badges,
 }
 
 impl Leader {
@@ -42,7 +46,7 @@ impl Leader {
 struct Tasks {
     term: u64,
     leader: Option<Arc<Leader>>,
-    push: Option<AbortOnDropHandle<()>>,
+    push: Option<[AbortOnDropHandle<()>; 2]>,
     /// The last revision at which nobody had a pusher.
     without_pushers: Revision,
     /// The task of each service, by the revision of its registration.
@@ -78,7 +82,12 @@ impl Tasks {
             let status = query_at_least(replica, GetMatrix::default(), Level::Present, None).await?;
             self.leader = status.server_name.map(|server_name| {
                 let service = Arc::clone(&app.service);
-                Arc::new(Leader { service, server_name })
+                Arc::new(Leader {
+                    counts: Arc::clone(&app.counts),
+                    badges: Badges::default(),
+                    service,
+                    server_name,
+                })
             });
         }
         let Some(leader) = &self.leader else { return Ok(()) };
@@ -88,7 +97,8 @@ impl Tasks {
             (self.push, self.without_pushers) = (None, position.revision);
         } else if self.push.is_none() {
             let task = tokio::spawn(sender::run(Arc::clone(leader), self.without_pushers));
-            self.push = Some(AbortOnDropHandle::new(task));
+            let badges = tokio::spawn(badges::run(Arc::clone(leader), position.revision));
+            self.push = Some([task, badges].map(AbortOnDropHandle::new));
         }
         let listed = query_at_least(replica, ListAppServices::default(), Level::Local, None).await?;
         let mut services = app.app_services.compile(listed);

@@ -99,6 +99,7 @@ async fn wait(
         let mark = since.as_ref().map(|token| token.presence).unwrap_or_default();
         let query = Query {
             service: call.service,
+            count_cache: &call.app.counts,
             server_name: call.server_name,
             since: since.as_ref().map(|token| token.revision),
             received: since.as_ref().map(SyncToken::received).unwrap_or_default(),
@@ -109,8 +110,18 @@ async fn wait(
             full_state,
             events_max: call.events_max,
         };
-        let read = call.read_local(query.is_long(), |state| Ok(response::build(state, &query)?));
-        let (mut response, token) = read.await?.ok_or_else(Size::sync_error)?;
+        let mut built = None;
+        if !query.is_long() {
+            built = call
+                .read_local(false, |state| Ok(response::build(state, &query, false)?))
+                .await?;
+        }
+        if built.is_none() {
+            built = call
+                .read_local(true, |state| Ok(response::build(state, &query, true)?))
+                .await?;
+        }
+        let (mut response, token) = built.ok_or_else(Size::sync_error)?;
         if changes.is_last || full_state || !response.is_empty() {
             // matrix-js-sdk reports such a send as failed if the sync brings the event first.
             if response.rooms.join.values().any(RoomSection::has_own_thread_change) {

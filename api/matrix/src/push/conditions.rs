@@ -2,11 +2,10 @@
 
 use std::cell::Cell;
 
-use quorate_state_machine::Fatal;
-use quorate_state_machine::matrix::kinds::POWER_LEVELS;
-use quorate_state_machine::matrix::{Event, Point, RoomView, Snapshot};
+use quorate_state_machine::matrix::Event;
 use serde_json::{Value, json};
 
+use super::recipient::RoomFacts;
 use super::rules::{LOCALPART, USER_ID};
 use crate::events::content_of;
 
@@ -26,41 +25,29 @@ pub(crate) struct Subject<'a> {
     comparisons_left: Cell<usize>,
 }
 
-/// What the conditions need to know of a room.
-#[derive(Default)]
-pub(crate) struct RoomFacts {
-    members: u64,
-    power_levels: Value,
-}
-
-impl RoomFacts {
-    pub(crate) fn read(room: &RoomView<'_>) -> Result<Self, Fatal> {
-        let levels = room.state_event(POWER_LEVELS, "", Point::END)?;
-        Ok(Self {
-            members: room.member_counts()?.0,
-            power_levels: levels.as_ref().map(content_of).unwrap_or_default(),
-        })
-    }
-}
-
 impl<'a> Subject<'a> {
-    pub(crate) fn new(state: &Snapshot<'_>, event: &Event, room_id: &str, room: &'a RoomFacts) -> Result<Self, Fatal> {
-        let user_id = state.user_id(state.me())?;
-        let profile = state.profile(&user_id)?.map(|it| it.fields).unwrap_or_default();
-        Ok(Self {
+    pub(super) fn new(user_id: &str, event: &Event, room: &'a RoomFacts) -> Self {
+        Self {
             event: json!({
                 "type": event.kind,
                 "sender": event.sender,
-                "room_id": room_id,
+                "room_id": room.id,
                 "state_key": event.state_key,
                 "content": content_of(event),
             }),
-            user_id,
-            display_name: profile["displayname"].as_str().unwrap_or_default().to_owned(),
+            user_id: user_id.to_owned(),
+            display_name: room.member.content["displayname"]
+                .as_str()
+                .unwrap_or_default()
+                .to_owned(),
             members: room.members,
-            power_levels: &room.power_levels,
+            power_levels: &room.levels.content,
             comparisons_left: Cell::new(COMPARISONS_MAX),
-        })
+        }
+    }
+
+    pub(super) fn comparisons(&self) -> usize {
+        COMPARISONS_MAX - self.comparisons_left.get()
     }
 
     /// An unknown kind of condition is never met.

@@ -6,32 +6,29 @@ use futures::future::BoxFuture;
 use quorate_service::push::gateway::GatewayRequest;
 use quorate_service::push::{PushError, propose};
 use quorate_service::replica::Level;
+use quorate_state_machine::UserId;
 use quorate_state_machine::engine::rejection::Stop;
 use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, ENCRYPTED, MEMBER, NAME};
 use quorate_state_machine::matrix::{EditPusher, EventId, Pusher, Snapshot, ids};
-use quorate_state_machine::{Fatal, UserId};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
-use super::conditions::RoomFacts;
-use super::rules::{self, PushRules};
-use super::sender::actions_for;
+use super::counts::Counter;
+use super::recipient::{Recipient, RoomFacts};
+use super::rules;
 use crate::events::{content_of, state_text};
 use crate::leader::Leader;
 
-/// The number on the app's icon counts the unread rooms among this many recent ones.
-const BADGE_ROOMS_MAX: usize = 100;
-
-/// One event for one pusher.
+/// One event for one pusher, or only the number on the app's icon.
 pub(super) struct Notification {
     leader: Arc<Leader>,
     user: UserId,
-    event: EventId,
+    event: Option<EventId>,
     pusher: Pusher,
 }
 
 impl Notification {
-    pub(super) fn new(leader: &Arc<Leader>, user: UserId, event: EventId, pusher: &Pusher) -> Self {
+    pub(super) fn new(leader: &Arc<Leader>, user: UserId, event: Option<EventId>, pusher: &Pusher) -> Self {
         let (leader, pusher) = (Arc::clone(leader), pusher.clone());
         Self {
             leader,
@@ -54,37 +51,57 @@ impl Notification {
         push.deliver_to_gateway(self.user, url.as_str()?.to_owned(), Box::new(self))
     }
 
+    /// Returns what every notification has: the device, and the number for its icon.
+    fn with_badge(&self, own: &Snapshot<'_>) -> Result<Value, Stop> {
+        let (leader, pusher) = (&self.leader, self.fields());
+        let badge = Counter::new(own, &leader.counts, true)?.badge(&leader.server_name)?;
+        leader.badges.put(self.user, &self.pusher, badge);
+        let mut data = pusher["data"].as_object().cloned().unwrap_or_default();
+        data.remove("url");
+        Ok(json!({
+            "prio": "low",
+            "counts": { "unread": badge },
+            "devices": [{
+                "app_id": pusher["app_id"],
+                "pushkey": pusher["pushkey"],
+                "pushkey_ts": self.pusher.created_at_ms / 1000,
+                "data": data,
+            }],
+        }))
+    }
+
     fn read(&self, state: &Snapshot<'_>) -> Result<Option<Value>, Stop> {
-        let (Some(own), Some(room)) = (state.as_user(self.user)?, state.any_room(self.event.room)?) else {
+        let Some(own) = state.as_user(self.user)? else {
+            return Ok(None);
+        };
+        if own.pushers(true)?.iter().all(|pusher| pusher.json != self.pusher.json) {
+            return Ok(None);
+        }
+        let Some(id) = self.event else {
+            return self.with_badge(&own).map(Some);
+        };
+        let Some(room) = state.any_room(id.room)? else {
+            return Ok(None);
+        };
+        let Some(event) = room
+            .event(id.point)?
+            .map_or(Ok(None), |event| room.announced_by(event))?
+        else {
             return Ok(None);
         };
         let room_id = ids::room_id(room.id, &self.leader.server_name);
-        let is_wanted = own.pushers(true)?.iter().any(|pusher| pusher.json == self.pusher.json);
-        let Some(event) = room.event(self.event.point)?.filter(|_| is_wanted) else {
+        let mut facts = RoomFacts::new(&room_id, room.member_counts()?.0);
+        let Some(actions) = Recipient::new(&own)?.actions(&event, &mut facts)? else {
             return Ok(None);
         };
-        let Some(actions) = actions_for(&own, &event, &room_id, &RoomFacts::read(&room)?)? else {
-            return Ok(None);
-        };
-        let (mut pusher, tweaks) = (self.fields(), rules::tweaks(&actions));
-        let mut data = pusher["data"].as_object().cloned().unwrap_or_default();
-        data.remove("url");
-        let is_highlight = tweaks.get("highlight").is_some_and(|it| it == true);
-        let is_urgent = event.kind == ENCRYPTED || is_highlight || tweaks.contains_key("sound");
-        let mut body = json!({
-            "event_id": event.id.to_string(),
-            "room_id": room_id,
-            "prio": if is_urgent { "high" } else { "low" },
-            "counts": { "unread": self.badge(&own)? },
-            "devices": [{
-                "app_id": pusher["app_id"].take(),
-                "pushkey": pusher["pushkey"].take(),
-                "pushkey_ts": self.pusher.created_at_ms / 1000,
-                "data": data,
-                "tweaks": tweaks,
-            }],
-        });
-        if pusher["data"]["format"] == "event_id_only" {
+        let (mut body, tweaks) = (self.with_badge(&own)?, rules::tweaks(&actions));
+        if event.kind == ENCRYPTED || rules::is_highlight(&actions) || tweaks.contains_key("sound") {
+            body["prio"] = "high".into();
+        }
+        body["event_id"] = event.id.to_string().into();
+        body["room_id"] = room_id.into();
+        body["devices"][0]["tweaks"] = tweaks.into();
+        if self.fields()["data"]["format"] == "event_id_only" {
             return Ok(Some(body));
         }
         for (name, kind, key, field) in [
@@ -103,18 +120,6 @@ impl Notification {
         }
         (body["type"], body["sender"]) = (event.kind.into(), event.sender.into());
         Ok(Some(body))
-    }
-
-    /// Counts the rooms that have unread messages, and the invitations.
-    fn badge(&self, own: &Snapshot<'_>) -> Result<u64, Fatal> {
-        let (rules, mut badge) = (PushRules::read(own)?, 0);
-        for (_, id) in own.rooms_by_recency()?.into_iter().take(BADGE_ROOMS_MAX) {
-            let counts = own.find_room(id)?.map(|room| room.unread(true)).transpose()?;
-            let (counts, room_id) = (counts.unwrap_or_default(), ids::room_id(id, &self.leader.server_name));
-            let is_invitation = counts.is_empty();
-            badge += u64::from(is_invitation || counts.into_iter().any(|it| rules.apply_to(&room_id, it).messages > 0));
-        }
-        Ok(badge)
     }
 }
 

@@ -2,10 +2,10 @@
 
 use std::sync::LazyLock;
 
-use quorate_state_machine::Fatal;
 use quorate_state_machine::matrix::kinds::PUSH_RULES;
-use quorate_state_machine::matrix::push_rules::{DEFAULTS, KINDS};
+use quorate_state_machine::matrix::push_rules::{self, DEFAULTS, KINDS};
 use quorate_state_machine::matrix::{PutAccountData, Snapshot, UnreadCount};
+use quorate_state_machine::{Fatal, Revision};
 use serde_json::{Map, Value, json};
 
 use super::conditions::Subject;
@@ -90,17 +90,41 @@ pub(crate) fn tweaks(actions: &Value) -> Map<String, Value> {
     items(actions).iter().filter_map(tweak).collect()
 }
 
+pub(crate) fn is_highlight(actions: &Value) -> bool {
+    tweaks(actions).get("highlight").is_some_and(|it| it == true)
+}
+
+#[derive(Clone)]
 pub(crate) struct PushRules {
     changes: Value,
+    /// The size of the user's changes.
+    pub(super) bytes: usize,
 }
 
 impl PushRules {
     pub(crate) fn read(state: &Snapshot<'_>) -> Result<Self, Fatal> {
-        let stored = state.account_data_item(PutAccountData::GLOBAL, PUSH_RULES)?;
-        let changes = stored.and_then(|text| serde_json::from_str(&text).ok());
+        let stored = state
+            .account_data_item(PutAccountData::GLOBAL, PUSH_RULES)?
+            .unwrap_or_default();
         Ok(Self {
-            changes: changes.unwrap_or_default(),
+            changes: serde_json::from_str(&stored).unwrap_or_default(),
+            bytes: stored.len(),
         })
+    }
+
+    pub(super) fn changes(&self) -> &Value {
+        &self.changes
+    }
+
+    pub(super) fn valid_from(&self) -> Revision {
+        push_rules::valid_from(&self.changes)
+    }
+
+    /// Returns the rules as they were at a revision.
+    pub(super) fn at(&self, rev: Revision) -> Self {
+        let mut former = self.clone();
+        push_rules::go_back_to(&mut former.changes, rev);
+        former
     }
 
     /// Returns the rules of a kind, in the order in which they are tried.
@@ -162,7 +186,7 @@ impl PushRules {
         }
     }
 
-    /// Lowers a count of a room that the user has muted, or has set to mentions only.
+    /// Lowers the native count of a room that the user has muted, or has set to mentions only.
     pub(crate) fn apply_to(&self, room_id: &str, mut count: UnreadCount) -> UnreadCount {
         let is_silenced = |kind: &str| {
             let mut own = items(&self.changes[kind]).iter();

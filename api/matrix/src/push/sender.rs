@@ -10,17 +10,13 @@ use std::time::{Duration, Instant};
 use quorate_service::push::{PushError, propose};
 use quorate_service::replica::Level;
 use quorate_state_machine::engine::rejection::Stop;
-use quorate_state_machine::matrix::kinds::MEMBER;
-use quorate_state_machine::matrix::{Event, Membership, Point, Snapshot, ids};
-use quorate_state_machine::{Fatal, KeepPlace, Position, Revision, Topic};
-use serde_json::Value;
+use quorate_state_machine::matrix::{Point, Snapshot, ids};
+use quorate_state_machine::{KeepPlace, Position, Revision, Topic};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use super::conditions::{RoomFacts, Subject};
 use super::gateway::Notification;
-use super::rules::PushRules;
-use crate::events::Ignored;
+use super::recipient::{Recipient, RoomFacts, is_member_event};
 use crate::leader::{Leader, RETRY_PAUSE};
 
 const CURSOR_NAME: &str = "matrix-push";
@@ -126,60 +122,31 @@ fn find_due(
         if !events.events.iter().all(is_member_event) {
             users.extend(with_pushers()?);
         }
-        let (facts, room_id) = (RoomFacts::read(&room)?, ids::room_id(id, &leader.server_name));
-        for user in users.into_iter().filter(|_| !events.events.is_empty()) {
-            checks += events.events.len();
+        let mut facts = RoomFacts::new(&ids::room_id(id, &leader.server_name), room.member_counts()?.0);
+        let mut announced = Vec::new();
+        for event in events.events.into_iter().rev() {
+            let cause = event.id;
+            announced.extend(room.announced_by(event)?.map(|event| (cause, event)));
+        }
+        for user in users.into_iter().filter(|_| !announced.is_empty()) {
+            checks += announced.len();
             let Some(own) = state.as_user(user)? else { continue };
             let mut pushers = own.pushers(true)?;
             pushers.retain(|pusher| pusher.created_rev < rev);
-            for event in events.events.iter().rev().filter(|_| !pushers.is_empty()) {
-                if actions_for(&own, event, &room_id, &facts)?.is_some() {
+            if pushers.is_empty() {
+                continue;
+            }
+            let recipient = Recipient::new(&own)?;
+            for (cause, event) in &announced {
+                if recipient.actions(event, &mut facts)?.is_some() {
                     due.extend(
                         pushers
                             .iter()
-                            .map(|pusher| Notification::new(leader, user, event.id, pusher)),
+                            .map(|pusher| Notification::new(leader, user, Some(*cause), pusher)),
                     );
                 }
             }
         }
     }
     Ok((due, page.end))
-}
-
-/// Returns whether the event sets a user's membership or profile in a room.
-///
-/// Such an event notifies only a user whom it invites. Otherwise, each join would check the rules of all members.
-fn is_member_event(event: &Event) -> bool {
-    event.kind == MEMBER && event.state_key.is_some()
-}
-
-/// Returns the actions of the caller's push rules for an event, or `None` if it does not notify the caller.
-pub(crate) fn actions_for(
-    state: &Snapshot<'_>,
-    event: &Event,
-    room_id: &str,
-    facts: &RoomFacts,
-) -> Result<Option<Value>, Fatal> {
-    let (room, point) = (event.id.room, event.id.point);
-    let mut level_wants = None;
-    let concerns_user = match state.membership(room)? {
-        Some(own) if own.membership == Membership::Invite => own.event == point,
-        _ if is_member_event(event) => false,
-        Some(own) if own.membership == Membership::Join && own.member_since < Some(point) => {
-            match state.find_room(room)? {
-                Some(room) => {
-                    level_wants = room.level_wants(event)?;
-                    // The room may hide an edit of an earlier message.
-                    room.may_notify(event)? && room.event(point)?.is_some()
-                }
-                None => false,
-            }
-        }
-        _ => false,
-    };
-    if !concerns_user || Ignored::read(state)?.has(&event.sender) {
-        return Ok(None);
-    }
-    let subject = Subject::new(state, event, room_id, facts)?;
-    Ok(PushRules::read(state)?.actions(&subject, level_wants).cloned())
 }

@@ -85,6 +85,15 @@ async fn put_markers(
                 .ok_or_else(|| Error::not_found("there is no such event in the room"))?,
         );
     }
+    if let (Some(thread), Some(point)) = (&markers.thread, markers.public.or(markers.private)) {
+        let fits = call.read_local(false, |state| match state.find_room(markers.room)? {
+            Some(room) => Ok(room.may_be_in_thread(point, thread)?),
+            None => Ok(true),
+        });
+        if !fits.await? {
+            return Err(Error::invalid("the event is not in the thread that `thread_id` names"));
+        }
+    }
     call.write(markers).await?;
     reply_empty()
 }

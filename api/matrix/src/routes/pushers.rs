@@ -2,15 +2,15 @@
 
 use std::cmp::Reverse;
 
-use quorate_state_machine::matrix::{EditPusher, Point};
+use quorate_state_machine::matrix::{EditPusher, Membership, Point};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use crate::call::{Call, Reply, reply, reply_empty};
 use crate::error::Error;
 use crate::events::ClientEvent;
-use crate::push::conditions::RoomFacts;
-use crate::push::{rules, sender};
+use crate::push::recipient::{Recipient, RoomFacts};
+use crate::push::rules;
 use crate::tokens::PageToken;
 
 /// The path that the specification gives every gateway. So a user cannot make the nodes call other endpoints.
@@ -68,7 +68,7 @@ pub(super) async fn set(call: &Call<'_>) -> Reply {
     reply_empty()
 }
 
-/// Lists the recent events that notify the caller by the present rules, the newest first.
+/// Lists the recent events that notify the caller, the newest first.
 pub(super) async fn notifications(call: &Call<'_>) -> Reply {
     #[derive(Serialize)]
     struct Notification {
@@ -92,28 +92,54 @@ pub(super) async fn notifications(call: &Call<'_>) -> Reply {
         .clamp(1, SEARCHED_EVENTS_MAX.min(call.events_max));
     let only_highlights = call.param("only") == Some("highlight");
     let read = call.read(true, |state| {
-        let mut found = Vec::new();
+        let (recipient, mut found) = (Recipient::new(state)?, Vec::new());
+        let is_wanted = |actions: &Value| !only_highlights || rules::is_highlight(actions);
         for (_, id) in state.rooms_by_recency()?.into_iter().take(SEARCHED_ROOMS_MAX) {
-            let Some(room) = state.find_room(id)? else { continue };
-            let (facts, room_id) = (RoomFacts::read(&room)?, call.room_id(id));
-            for event in room
-                .events(Point::START..before, true, SEARCHED_EVENTS_MAX, &|_| true)?
-                .events
-            {
-                let is_highlight =
-                    |actions: &Value| rules::tweaks(actions).get("highlight").is_some_and(|it| it == true);
-                let actions = sender::actions_for(state, &event, &room_id, &facts)?;
-                if let Some(actions) = actions.filter(|actions| !only_highlights || is_highlight(actions)) {
-                    let point = event.id.point;
-                    let notification = Notification {
+            let room_id = call.room_id(id);
+            let mut add = |point: Point, actions: Value, read: bool, ts: u64, event: ClientEvent| {
+                let (room_id, profile_tag) = (room_id.clone(), "");
+                found.push((
+                    point,
+                    Notification {
                         actions,
-                        read: room.is_read(point)?,
-                        room_id: room_id.clone(),
-                        ts: event.at_ms,
-                        event: ClientEvent::new(&room, event, Some(&room_id))?,
-                        profile_tag: "",
-                    };
-                    found.push((point, notification));
+                        event,
+                        read,
+                        room_id,
+                        ts,
+                        profile_tag,
+                    },
+                ));
+            };
+            if let Some(own) = state.membership(id)?.filter(|own| own.membership == Membership::Invite) {
+                let event = state.own_member_event(id, &own)?;
+                let actions = recipient.actions(&event, &mut RoomFacts::new(&room_id, 0))?;
+                if let Some(actions) = actions.filter(|actions| own.event < before && is_wanted(actions)) {
+                    add(
+                        own.event,
+                        actions,
+                        false,
+                        event.at_ms,
+                        ClientEvent::bare(event, Some(&room_id))?,
+                    );
+                }
+            } else if let Some(room) = state.find_room(id)? {
+                let mut facts = RoomFacts::new(&room_id, room.member_counts()?.0);
+                let page = room.events(Point::START..before, true, SEARCHED_EVENTS_MAX, &|_| true)?;
+                for event in page.events {
+                    let point = event.id.point;
+                    facts.step_back(&room, &event)?;
+                    if let Some(event) = room.announced_by(event)?
+                        && let Some(actions) = recipient.actions(&event, &mut facts)?.filter(is_wanted)
+                    {
+                        let is_read = event.id.point <= room.read_through(room.root_of(&event)?)?;
+                        add(
+                            point,
+                            actions,
+                            is_read,
+                            event.at_ms,
+                            ClientEvent::new(&room, event, Some(&room_id))?,
+                        );
+                    }
                 }
             }
             found.sort_by_key(|(point, _)| Reverse(*point));

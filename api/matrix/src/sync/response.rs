@@ -14,7 +14,7 @@ use super::room::{Events, RoomReader, RoomSection};
 use super::{account_data, presence};
 use crate::events::{Ignored, PlainEvent, StrippedEvent};
 use crate::filter::Filter;
-use crate::push::rules::PushRules;
+use crate::push::counts::{CountCache, Counter};
 use crate::size::Size;
 use crate::tokens::{PresenceMark, SyncToken};
 
@@ -23,6 +23,7 @@ const QUICK_ROOMS_MAX: usize = 4;
 
 pub(super) struct Query<'a> {
     pub(super) service: &'a Service,
+    pub(super) count_cache: &'a CountCache,
     pub(super) server_name: &'a str,
     /// `None` for an initial sync.
     pub(super) since: Option<Revision>,
@@ -97,8 +98,12 @@ impl SyncResponse {
     }
 }
 
-/// Returns the response and its token, or `None` if the response is too large.
-pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<(SyncResponse, SyncToken)>, Fatal> {
+/// Returns the response and its token, or `None` if the response is too large, or needs a long read.
+pub(super) fn build(
+    state: &Snapshot<'_>,
+    query: &Query<'_>,
+    is_long: bool,
+) -> Result<Option<(SyncResponse, SyncToken)>, Fatal> {
     let (since, start, filter) = (query.since.unwrap_or_default(), query.start(), query.filter);
     let is_complete = query.since.is_none() || query.full_state;
     let mut rooms = match is_complete {
@@ -111,7 +116,7 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<(S
     };
     rooms.extend(query.changes.typists.keys());
     let has_global_data = rooms.remove(&PutAccountData::GLOBAL);
-    let (ignored, rules) = (Ignored::read(state)?, PushRules::read(state)?);
+    let (ignored, counter) = (Ignored::read(state)?, Counter::new(state, query.count_cache, is_long)?);
     let (mut has_new_direct_room, mut size) = (false, Size::default());
     for room in rooms {
         if size.is_exceeded() {
@@ -128,7 +133,7 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<(S
             room,
             id: &id,
             own,
-            rules: &rules,
+            counter: &counter,
             events_max: size.events_max(query.events_max),
         };
         // A user sees a room from which somebody else has removed them, until they forget it.
@@ -165,6 +170,9 @@ pub(super) fn build(state: &Snapshot<'_>, query: &Query<'_>) -> Result<Option<(S
             }
             _ => {}
         }
+    }
+    if !is_long && counter.is_exhausted() {
+        return Ok(None);
     }
 
     if has_global_data || has_new_direct_room {

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::response::Query;
 use crate::events::{ClientEvent, Ignored, PlainEvent, content_of, members_of_senders, state_text};
-use crate::push::rules::PushRules;
+use crate::push::counts::Counter;
 use crate::tokens::PageToken;
 
 const TIMELINE_EVENTS_DEFAULT: usize = 10;
@@ -52,7 +52,7 @@ pub(super) struct RoomReader<'a> {
     pub(super) state: &'a Snapshot<'a>,
     pub(super) query: &'a Query<'a>,
     pub(super) ignored: &'a Ignored,
-    pub(super) rules: &'a PushRules,
+    pub(super) counter: &'a Counter<'a>,
     pub(super) room: RoomId,
     pub(super) id: &'a str,
     pub(super) own: OwnMembership,
@@ -94,10 +94,10 @@ impl RoomReader<'_> {
             return Ok(None);
         }
         section.counts.insert("summary", summary);
-        for count in room.unread(self.query.filter.room.timeline.unread_thread_notifications)? {
-            let count = self.rules.apply_to(self.id, count);
-            let numbers = json!({ "notification_count": count.messages, "highlight_count": count.mentions });
-            match count.thread {
+        let by_thread = self.query.filter.room.timeline.unread_thread_notifications;
+        for (root, count) in self.counter.count(&room, self.id, by_thread)? {
+            let numbers = json!({ "notification_count": count.notifications, "highlight_count": count.highlights });
+            match root.map(|root| EventId::new(room.id, root)) {
                 None => *section.counts.entry("unread_notifications").or_default() = numbers,
                 Some(root) => {
                     section.counts.entry("unread_thread_notifications").or_default()[root.to_string()] = numbers

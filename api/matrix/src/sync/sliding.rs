@@ -27,7 +27,7 @@ use super::{account_data, room as sections, typing};
 use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 use crate::events::{Ignored, PlainEvent};
-use crate::push::rules::PushRules;
+use crate::push::counts::{CountCache, Counter};
 use crate::size::Size;
 use crate::tokens::SyncToken;
 
@@ -119,6 +119,7 @@ pub(crate) async fn sync(call: &Call<'_>) -> Reply {
         let builder = |state: &Snapshot<'_>| {
             let (server_name, pos, request, changes) = (call.server_name, pos.as_ref(), &request, &changes);
             let builder = Builder {
+                count_cache: &call.app.counts,
                 state,
                 notifier: &call.app.notifier,
                 server_name,
@@ -146,6 +147,7 @@ pub(crate) async fn sync(call: &Call<'_>) -> Reply {
 }
 
 struct Builder<'a> {
+    count_cache: &'a CountCache,
     state: &'a Snapshot<'a>,
     notifier: &'a Notifier,
     server_name: &'a str,
@@ -238,7 +240,7 @@ impl Builder<'_> {
         ignored: &Ignored,
     ) -> Result<bool, Fatal> {
         let (state, wanted) = (self.state, &self.request.extensions);
-        let (rules, mut size) = (PushRules::read(state)?, Size::default());
+        let (counter, mut size) = (Counter::new(state, self.count_cache, true)?, Size::default());
         for (&room, selected) in &selection.rooms {
             if selected.is_known && !changed.contains(&room) && !typists.contains_key(&room) {
                 continue;
@@ -250,7 +252,7 @@ impl Builder<'_> {
             let reader = RoomReader {
                 state,
                 ignored,
-                rules: &rules,
+                counter: &counter,
                 id: &id,
                 selected,
                 live_since: self.pos.map(|pos| pos.token.revision),

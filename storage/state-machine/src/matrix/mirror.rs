@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::push_rules::COUNTS;
 use super::rows::{OriginalRow, PublishedRow};
 use super::send::{knocks, nicknames};
 use super::timeline::Timeline;
@@ -250,7 +251,14 @@ fn before_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, af
     };
     let added = messages::added_mentions(&read, (room, seq), after, timeline.context.rev)?;
     if original.is_none() {
-        keep_original_text(timeline.context, room, seq, before);
+        // A phone fetches the message's own event for its notification, so that event gets the whole streamed text.
+        let has_ended = before.streaming != after.streaming && timeline.context.version >= COUNTS;
+        keep_original_text(
+            timeline.context,
+            room,
+            seq,
+            if has_ended { after.clone() } else { before },
+        );
     }
     let target = EventId::new(room, Point::of_message(after.head.created_rev, seq, 0));
     timeline.sender = after.sender;

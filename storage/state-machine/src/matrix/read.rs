@@ -8,6 +8,7 @@ mod devices;
 mod events;
 pub(super) mod export;
 mod invitations;
+mod notifying;
 mod preview;
 mod relations;
 mod room;

@@ -15,7 +15,7 @@ use crate::engine::version::MATRIX;
 use crate::lists::refusals::matrix::MatrixRefusal;
 
 /// The maximum number of a member's receipts in a room: one for each thread and type. A new one replaces the oldest.
-const MEMBER_RECEIPTS_MAX: usize = 20;
+pub(super) const MEMBER_RECEIPTS_MAX: usize = 20;
 /// The thread id of the messages that are in no thread.
 pub(super) const MAIN: &str = "main";
 

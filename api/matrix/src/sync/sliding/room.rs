@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::lists::Selected;
 use crate::events::{ClientEvent, Ignored, StrippedEvent, content_of, members_of_senders, state_text};
-use crate::push::rules::PushRules;
+use crate::push::counts::Counter;
 use crate::sync::room::heroes;
 use crate::tokens::PageToken;
 
@@ -47,7 +47,7 @@ impl Room {
 pub(super) struct RoomReader<'a> {
     pub(super) state: &'a Snapshot<'a>,
     pub(super) ignored: &'a Ignored,
-    pub(super) rules: &'a PushRules,
+    pub(super) counter: &'a Counter<'a>,
     pub(super) id: &'a str,
     pub(super) selected: &'a Selected<'a>,
     /// The revision of the client's token.
@@ -94,11 +94,7 @@ impl RoomReader<'_> {
             return Ok(None);
         }
         let (joined, invited) = room.member_counts()?;
-        let counts = room
-            .unread(true)?
-            .into_iter()
-            .map(|count| self.rules.apply_to(self.id, count));
-        let (messages, mentions) = counts.fold((0, 0), |sum, it| (sum.0 + it.messages, sum.1 + it.mentions));
+        let count = self.counter.total(room, self.id)?;
         let joined_at = self.state.membership(room.id)?.and_then(|own| own.member_since);
         let is_live = |event: &&Event| self.live_since.is_some_and(|since| event.id.point.rev > since);
         let start = page.events.first().map_or(room.visible.end, |first| first.id.point);
@@ -109,8 +105,8 @@ impl RoomReader<'_> {
             ),
             ("joined_count", joined.into()),
             ("invited_count", invited.into()),
-            ("notification_count", messages.into()),
-            ("highlight_count", mentions.into()),
+            ("notification_count", count.notifications.into()),
+            ("highlight_count", count.highlights.into()),
             ("is_dm", self.is_direct.into()),
             ("limited", page.next.is_some().into()),
             ("num_live", page.events.iter().filter(is_live).count().into()),

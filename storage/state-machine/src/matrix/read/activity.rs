@@ -83,6 +83,57 @@ impl Snapshot<'_> {
         Ok(ActivityPage { items, end, has_gap })
     }
 
+    /// Returns the users with pushers whose counts may have fallen after a revision, and the last revision that was read.
+    /// Each user comes with a revision in which they may have read something, or else with 0.
+    #[doc(hidden)]
+    pub fn readers_after(&self, after: Revision) -> Result<(Vec<(UserId, Revision)>, Revision), Stop> {
+        self.check_root()?;
+        let Reader { view, space } = self.read;
+        let revision = after.max(journal::start(view, space)?.unwrap_or_default());
+        let from = Position {
+            revision,
+            ..self.position
+        };
+        let changes = journal::after(view, space, from, REVISIONS_MAX)?.unwrap_or_default();
+        let (mut changed, mut redacted) = (BTreeSet::new(), BTreeSet::new());
+        let mut users = BTreeMap::<UserId, Revision>::new();
+        let mut add = |user: UserId, rev: Revision| {
+            let last = users.entry(user).or_default();
+            *last = rev.max(*last);
+        };
+        for change in &changes {
+            for touched in &change.touched {
+                match *touched {
+                    Touched::AccountData { user, room: RoomId(0) } | Touched::MatrixMember { user, .. } => {
+                        add(user, Revision(0))
+                    }
+                    Touched::AccountData { user, .. } | Touched::Receipt { user, .. } => add(user, change.rev),
+                    Touched::Timeline { room } => changed.extend([room]),
+                    Touched::Redacted { room, .. } => redacted.extend([room]),
+                    _ => {}
+                }
+            }
+        }
+        for room in redacted {
+            for user in self.members_with_pushers(room)? {
+                add(user, Revision(0));
+            }
+        }
+        // The journal does not name the user of a receipt that all members see.
+        for room in changed {
+            if let Some(view) = self.any_room(room)? {
+                for (user, receipt) in view.receipts_of_users(revision)? {
+                    add(user, receipt.rev);
+                }
+            }
+        }
+        let mut found = Vec::new();
+        for (user, rev) in users {
+            found.extend(self.read.row(at::Pushers { user })?.map(|_| (user, rev)));
+        }
+        Ok((found, changes.last().map_or(revision, |last| last.rev)))
+    }
+
     fn has_event_from(&self, room: RoomId, rev: Revision) -> Result<bool, Fatal> {
         let row = self.read.row(at::MatrixRoom { room })?;
         Ok(row.is_some_and(|row| row.event_rev >= rev))
@@ -202,10 +253,15 @@ impl RoomView<'_> {
     /// sender is not blocked, and the room is not muted.
     pub fn may_notify(&self, event: &Event) -> Result<bool, Fatal> {
         let (read, who) = (&self.snapshot.read, &self.snapshot.who);
-        let is_muted = read
-            .member(self.id, who.id, &who.name)?
-            .is_none_or(|member| member.muted.0);
-        if is_muted || event.sender_number == who.id || event.redacted_by.is_some() {
+        let member = read.member(self.id, who.id, &who.name)?;
+        Ok(member.is_some_and(|member| !member.muted.0) && self.may_count(event)?)
+    }
+
+    /// Like [`Self::may_notify`], whether the room is muted or not.
+    #[doc(hidden)]
+    pub fn may_count(&self, event: &Event) -> Result<bool, Fatal> {
+        let (read, who) = (&self.snapshot.read, &self.snapshot.who);
+        if event.sender_number == who.id || event.redacted_by.is_some() {
             return Ok(false);
         }
         let is_notifiable = match event.id.point.seq() {

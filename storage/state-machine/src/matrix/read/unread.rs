@@ -22,6 +22,13 @@ pub struct UnreadCount {
 impl RoomView<'_> {
     /// Returns the receipts after `since`, each with its user's id. In a large room they are only the caller's.
     pub fn receipts(&self, since: Revision) -> Result<Vec<(String, Receipt)>, Fatal> {
+        let receipts = self.receipts_of_users(since)?.into_iter();
+        receipts
+            .map(|(user, receipt)| Ok((self.snapshot.user_id(user)?, receipt)))
+            .collect()
+    }
+
+    pub(super) fn receipts_of_users(&self, since: Revision) -> Result<Vec<(UserId, Receipt)>, Fatal> {
         let (read, room, me) = (&self.snapshot.read, self.id, self.snapshot.who.id);
         let group = match self.tail.members <= RECEIPT_BROADCAST_MEMBERS_MAX {
             _ if self.row.receipt_rev <= since => return Ok(Vec::new()),
@@ -35,7 +42,7 @@ impl RoomView<'_> {
                 .into_iter()
                 .filter(|it| it.rev > since && (!it.is_private || user == me))
             {
-                found.push((self.snapshot.user_id(user)?, receipt));
+                found.push((user, receipt));
             }
         }
         Ok(found)

@@ -1,0 +1,302 @@
+//! Counts the unread events that notify a user. A node remembers which those are, so a sync looks only at new events.
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, HashMap};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use quorate_state_machine::matrix::kinds::REDACTION;
+use quorate_state_machine::matrix::{Event, Membership, Point, RoomView, Snapshot, ids};
+use quorate_state_machine::{Fatal, RoomId, UserId};
+
+use super::recipient::{Recipient, RoomFacts};
+
+/// A count looks at this many of a room's last events, and at older mentions. It keeps as many, highlights first.
+const EVENTS_MAX: usize = 500;
+const EVENTS_AT_ONCE: usize = 50;
+/// The events that a long and a quick read may look at. Further rooms get the counts of `/v1`.
+const LONG_WORK_MAX: usize = 20_000;
+const QUICK_WORK_MAX: usize = 100;
+/// The size of each half of the cache, in events of about 50 bytes. When the newer half is full, the older is dropped.
+const CACHED_EVENTS_MAX: usize = 200_000;
+/// What a room counts for in the cache, beside its events.
+const ROOM_OVERHEAD_EVENTS: usize = 4;
+/// The number on the app's icon counts the unread rooms among this many recent ones.
+const BADGE_ROOMS_MAX: usize = 100;
+
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Count {
+    pub(crate) notifications: u64,
+    pub(crate) highlights: u64,
+}
+
+/// The count of each unread thread, by its root. `None` has the other events.
+pub(crate) type Counts = BTreeMap<Option<Point>, Count>;
+
+/// Counts for one user in one read.
+pub(crate) struct Counter<'a> {
+    cache: &'a CountCache,
+    user: Recipient<'a>,
+    work_max: usize,
+    /// A hash of the user's rules and ignored users.
+    settings: OnceCell<u64>,
+}
+
+impl<'a> Counter<'a> {
+    pub(crate) fn new(state: &'a Snapshot<'a>, cache: &'a CountCache, is_long: bool) -> Result<Self, Fatal> {
+        Ok(Self {
+            cache,
+            user: Recipient::new(state)?,
+            work_max: if is_long { LONG_WORK_MAX } else { QUICK_WORK_MAX },
+            settings: OnceCell::new(),
+        })
+    }
+
+    pub(crate) fn is_exhausted(&self) -> bool {
+        self.user.work.get() > self.work_max
+    }
+
+    /// Counts the unread rooms and the invitations.
+    pub(super) fn badge(&self, server_name: &str) -> Result<u64, Fatal> {
+        let (state, mut badge) = (self.user.state, 0);
+        for (_, id) in state.rooms_by_recency()?.into_iter().take(BADGE_ROOMS_MAX) {
+            if let Some(own) = state.membership(id)?.filter(|own| own.membership == Membership::Invite) {
+                badge += u64::from(!self.user.ignored.has(&state.own_member_event(id, &own)?.sender));
+            } else if let Some(room) = state.find_room(id)? {
+                badge += u64::from(self.total(&room, &ids::room_id(id, server_name))?.notifications > 0);
+            }
+        }
+        Ok(badge)
+    }
+
+    /// Counts a room with its threads.
+    pub(crate) fn total(&self, room: &RoomView<'_>, room_id: &str) -> Result<Count, Fatal> {
+        Ok(self.count(room, room_id, false)?.remove(&None).unwrap_or_default())
+    }
+
+    pub(crate) fn count(&self, room: &RoomView<'_>, room_id: &str, by_thread: bool) -> Result<Counts, Fatal> {
+        let mut counts = Counts::from([(None, Count::default())]);
+        let mut add = |root: Option<Point>, notifications: u64, highlights: u64| {
+            let count = counts.entry(root.filter(|_| by_thread)).or_default();
+            count.notifications += notifications;
+            count.highlights += highlights;
+        };
+        let (is_muted, level) = room.native_settings()?;
+        if let Some(events) = self.unread(room, room_id, level)? {
+            for event in events.iter().filter(|event| event.is_highlight || !is_muted) {
+                add(event.root, 1, u64::from(event.is_highlight));
+            }
+        } else {
+            for native in room.unread(true)? {
+                let native = self.user.rules.apply_to(room_id, native);
+                add(native.thread.map(|root| root.point), native.messages, native.mentions);
+            }
+        }
+        Ok(counts)
+    }
+
+    /// Returns `None` if that is too much work.
+    fn unread(&self, room: &RoomView<'_>, room_id: &str, level: Option<bool>) -> Result<Option<Vec<Unread>>, Fatal> {
+        let Recipient {
+            state, rules, ignored, ..
+        } = &self.user;
+        let Some(own) = state
+            .membership(room.id)?
+            .filter(|own| own.membership == Membership::Join)
+        else {
+            return Ok(Some(Vec::new()));
+        };
+        let start = room
+            .all_read_through()?
+            .max(own.member_since.unwrap_or_default())
+            .next();
+        let (key, end) = ((state.me(), room.id), Point::after(state.position.revision));
+        let settings = self
+            .settings
+            .get_or_init(|| hash((rules.changes().to_string(), ignored.ids())));
+        let settings = hash((settings, state.position.epoch, own.joined, level));
+        let known = self
+            .cache
+            .get(key)
+            .filter(|known| known.settings == settings && known.start <= start);
+        let (from, known) = known.map_or((start, Vec::new()), |known| (known.end.max(start), known.events));
+        let mut search = Search {
+            counter: self,
+            room,
+            facts: RoomFacts::new(room_id, room.member_counts()?.0),
+            start,
+            marks: BTreeMap::new(),
+            events: Vec::new(),
+        };
+        // Another request may have seen a later state.
+        for event in known.into_iter().filter(|event| event.point < end) {
+            if search.is_unread(event.point, event.root)? {
+                search.events.push(event);
+            }
+        }
+        if room.may_have_events_from(from) && !search.add_from(from)? {
+            return Ok(None);
+        }
+        if from <= end {
+            let events = search.events.clone();
+            self.cache.put(
+                key,
+                Known {
+                    settings,
+                    start,
+                    end,
+                    events,
+                },
+            );
+        }
+        Ok(Some(search.events))
+    }
+}
+
+fn hash(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}
+
+/// An unread event that notifies.
+#[derive(Clone, Copy)]
+struct Unread {
+    point: Point,
+    root: Option<Point>,
+    is_highlight: bool,
+}
+
+/// Collects the unread events of one room.
+struct Search<'a> {
+    counter: &'a Counter<'a>,
+    room: &'a RoomView<'a>,
+    facts: RoomFacts,
+    /// All earlier events are read.
+    start: Point,
+    /// How far each thread is read.
+    marks: BTreeMap<Option<Point>, Point>,
+    events: Vec<Unread>,
+}
+
+impl Search<'_> {
+    fn is_unread(&mut self, point: Point, root: Option<Point>) -> Result<bool, Fatal> {
+        let mark = match self.marks.get(&root) {
+            _ if point < self.start => return Ok(false),
+            Some(mark) => *mark,
+            None => self.room.read_through(root)?,
+        };
+        self.marks.insert(root, mark);
+        Ok(point > mark)
+    }
+
+    /// Looks at the events from this point on. Returns false if that is too much work.
+    fn add_from(&mut self, from: Point) -> Result<bool, Fatal> {
+        let (room, mut next, mut redacted) = (self.room, Some(Point::END), Vec::new());
+        let known = std::mem::take(&mut self.events);
+        for _ in 0..EVENTS_MAX / EVENTS_AT_ONCE {
+            let Some(end) = next.filter(|_| !self.counter.is_exhausted()) else {
+                break;
+            };
+            let page = room.events(from..end, true, EVENTS_AT_ONCE, &|_| true)?;
+            for event in page.events {
+                if event.kind == REDACTION {
+                    redacted.push(event.redacts.map(|target| target.point));
+                }
+                self.facts.step_back(room, &event)?;
+                if let Some(event) = room.announced_by(event)? {
+                    self.add(&event)?;
+                }
+            }
+            next = page.next;
+        }
+        if let Some(end) = next.filter(|_| !self.counter.is_exhausted()) {
+            for point in room.latest_mentions()? {
+                if (from..end).contains(&point)
+                    && let Some(event) = room.event(point)?
+                {
+                    self.add(&event)?;
+                }
+            }
+        }
+        if self.counter.is_exhausted() {
+            return Ok(false);
+        }
+        // A skipped or redacted redaction has an unknown target. That of a message also removes what refers to it.
+        let is_unknown = next.is_some() || redacted.contains(&None);
+        for unread in known {
+            let may_be_gone = match unread.point.seq() {
+                Some(_) => redacted.contains(&Some(unread.point)),
+                None => !redacted.is_empty(),
+            };
+            if !(is_unknown || may_be_gone) || room.event(unread.point)?.map_or(Ok(false), |it| room.may_count(&it))? {
+                self.events.push(unread);
+            }
+        }
+        self.events
+            .sort_by_key(|event| std::cmp::Reverse((event.is_highlight, event.point)));
+        self.events.dedup_by_key(|event| event.point);
+        self.events.truncate(EVENTS_MAX);
+        Ok(true)
+    }
+
+    fn add(&mut self, event: &Event) -> Result<(), Fatal> {
+        let (counter, point, root) = (self.counter, event.id.point, self.room.root_of(event)?);
+        counter.user.add_work(1);
+        if !counter.is_exhausted()
+            && self.is_unread(point, root)?
+            && let Some(is_highlight) = counter.user.highlights(self.room, event, &mut self.facts)?
+        {
+            self.events.push(Unread {
+                point,
+                root,
+                is_highlight,
+            });
+        }
+        Ok(())
+    }
+}
+
+/// A user's unread events in a part of a room. It holds no content.
+#[derive(Clone)]
+struct Known {
+    /// A hash of all that makes a new search necessary when it changes.
+    settings: u64,
+    start: Point,
+    end: Point,
+    events: Vec<Unread>,
+}
+
+/// The lock is held only to copy one entry.
+#[derive(Default)]
+pub(crate) struct CountCache(Mutex<Halves>);
+
+#[derive(Default)]
+struct Halves {
+    newer: HashMap<(UserId, RoomId), Known>,
+    older: HashMap<(UserId, RoomId), Known>,
+    newer_size: usize,
+}
+
+impl CountCache {
+    fn lock(&self) -> MutexGuard<'_, Halves> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn get(&self, key: (UserId, RoomId)) -> Option<Known> {
+        let halves = self.lock();
+        halves.newer.get(&key).or_else(|| halves.older.get(&key)).cloned()
+    }
+
+    fn put(&self, key: (UserId, RoomId), known: Known) {
+        let size = |known: &Known| ROOM_OVERHEAD_EVENTS + known.events.len();
+        let mut halves = self.lock();
+        halves.newer_size += size(&known);
+        let replaced = halves.newer.insert(key, known);
+        halves.newer_size -= replaced.as_ref().map_or(0, size);
+        if halves.newer_size > CACHED_EVENTS_MAX {
+            halves.older = std::mem::take(&mut halves.newer);
+            halves.newer_size = 0;
+        }
+    }
+}
