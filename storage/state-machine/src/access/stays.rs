@@ -49,7 +49,7 @@ impl Bound {
     }
 }
 
-/// A user's stays. In a Matrix room, the row exists once a stay has ended. In a native group, it exists for former
+/// A user's stays. In a Matrix room, the row exists unless they are one that goes on. In a native group, it exists for former
 /// members, and for those who have joined while the history was hidden.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct StaysRow(Vec<Range<Bound>>);
@@ -133,8 +133,20 @@ impl History {
         self
     }
 
+    /// Closes the gaps in which an event may change a readable message. That leaves the gap after a room's first events.
+    pub(crate) fn with_changes(&self) -> Self {
+        match (self.0.iter().find(|stay| stay.end.seq > Seq(1)), self.0.last()) {
+            (Some(first), Some(last)) if first != last => self.clone().with(first.start..last.end),
+            _ => self.clone(),
+        }
+    }
+
     pub(crate) fn is_whole(&self) -> bool {
         *self == Self::UNRESTRICTED
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.0.last().is_none_or(|stay| stay.end != Bound::END)
     }
 
     /// Returns the start of the last stay. Nothing after it is hidden from a present member.

@@ -4,6 +4,8 @@
 #[doc(hidden)]
 pub mod hidden;
 mod page;
+pub(crate) mod periods;
+pub(crate) mod times;
 pub(crate) mod visibility;
 
 pub use self::page::{PageBounds, PageSink, StoredPage};

@@ -17,6 +17,7 @@ use std::collections::BTreeSet;
 
 use crate::access::event_kinds::MESSAGE;
 use crate::accounts::blocks;
+use crate::chat::history::times;
 use crate::chat::mentions::{self, Mentions, MessageLocation};
 use crate::chat::{files, hiding, posting, push, receipts, threads};
 use crate::engine::apply::{SendResponse, Sent, SentBatch};
@@ -459,6 +460,7 @@ fn send_one<V: View>(
         streaming: Since::default(),
         has_edited_extras: Since(false),
     };
+    times::index(context, room, seq, &row);
     let texts = [&row.text, &row.attributes, &row.client_id, &row.mentions.0];
     *sent_bytes += texts.into_iter().flatten().map(String::len).sum::<usize>() + row.files.0.len();
     context.put(at::Message { room, seq }, &row);

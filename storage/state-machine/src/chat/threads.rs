@@ -56,6 +56,11 @@ impl ThreadRow {
         self.unindexed_through.0.unwrap_or(self.last_seq)
     }
 
+    /// Returns false if no reply is redacted.
+    pub(crate) fn may_have_redactions(&self) -> bool {
+        self.last_uncounted.0 > 0 || self.unindexed_through() > Seq(0)
+    }
+
     /// Returns whether those who follow because of the root message have their rows.
     fn has_first_followers(&self) -> bool {
         self.unindexed_through.0.is_some()

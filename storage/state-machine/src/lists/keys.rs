@@ -60,6 +60,8 @@ use crate::chat::files::{
     DroppedRoomRow, FileMessageRow, FileRoomRow, FileRow, ReleasedRow, RemovedFileRow, RoomFileRow, UnreferencedRow,
     UsageRow,
 };
+use crate::chat::history::periods::PeriodsRow;
+use crate::chat::history::times::BackdatedRow;
 use crate::chat::invitations::{InvitationRow, UserInvitationRow};
 use crate::chat::invite_links::InviteLinkRow;
 use crate::chat::mentions::edited::{EditMentionRow, EverMentionedRow};
@@ -463,6 +465,15 @@ keys! {
     /// The parts of the room's history that the user may read. The row outlives the membership.
     #[doc(hidden)]
     Stays { room: RoomId, user: UserId } = 0x2b, StaysRow = 9, Room;
+    /// The periods of a Matrix room's history visibility that have ended.
+    #[doc(hidden)]
+    Periods { room: RoomId } = 0x69, PeriodsRow = 15, Room;
+    /// A message whose time is before that of an earlier message.
+    #[doc(hidden)]
+    Backdated { room: RoomId, at_ms: u64, seq: Seq } = 0x6e, BackdatedRow = 15, Room;
+    /// A Matrix event that refers to `target`, and is neither `Related` nor an `Answer`.
+    #[doc(hidden)]
+    Referrer { room: RoomId, list: u32, target: Point, point: Point } = 0x6f, ReferrerRow = 15, Room;
     /// The unfinished search for the stays that ended before cluster version 6.
     #[doc(hidden)]
     StaysBackfill {} = 0x2c, StaysBackfillRow = 10, Nothing;

@@ -1,7 +1,9 @@
 //! Brings the rows from before cluster version 6 under its rules, in bounded steps. It adds them to the index of owners,
 //! and passes them to [`matrix::migration`]. The leader's cleanup takes the steps.
 
+use crate::access::content::decode_unrestricted;
 use crate::accounts::mail::addresses;
+use crate::chat::history::times;
 use crate::engine::owner_index::{self, OwnedRows};
 use crate::engine::prelude::*;
 use crate::engine::version::OWNERS;
@@ -66,6 +68,9 @@ pub(crate) fn step<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
                 context.next_revision();
                 if let Key::User(at::User { user }) = key {
                     addresses::add(context, user, &UserRow::from_bytes(&value)?)?;
+                }
+                if let Key::Message(at::Message { room, seq }) = key {
+                    times::index(context, room, seq, &decode_unrestricted::<MessageRow>(&value)?);
                 }
                 if has_matrix {
                     matrix::migration::migrate(context, key, &value)?;

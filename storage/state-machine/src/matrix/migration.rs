@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::rows::AccountDataRow;
-use super::timeline::Timeline;
+use super::rows::{AccountDataRow, OriginalRow};
+use super::timeline::{Timeline, referrers};
 use super::{ignoring, messages, send, uploads};
 use crate::access::content::decode_unrestricted;
 use crate::access::event_kinds::{MEMBER, NAME};
@@ -26,9 +26,18 @@ pub(crate) fn migrate<V: View>(context: &mut Context<'_, V>, key: Key<'_>, value
             migrate_direct_chat(context, key.room, &event)
         }
         Key::Related(key) if uploads::may_be_named_in(value) => uploads::attach(context, key.room, key.point),
-        Key::Original(at::Original { room, seq }) if uploads::may_be_named_in(value) => {
-            messages::point_of(&context.read(), room, seq)?
-                .map_or(Ok(()), |point| uploads::attach(context, room, point))
+        Key::Original(at::Original { room, seq }) => {
+            let Some(point) = messages::point_of(&context.read(), room, seq)? else {
+                return Ok(());
+            };
+            if uploads::may_be_named_in(value) {
+                uploads::attach(context, room, point)?;
+            }
+            let OriginalRow::Event(sent) = decode_unrestricted::<OriginalRow>(value)? else {
+                return Ok(());
+            };
+            let relation = referrers::relation(room, &room_state::parse(&sent.content));
+            referrers::add(context, room, point, relation)
         }
         Key::AccountData(key) if key == ignoring::key(key.user) => {
             let Some(account) = context.read().row(at::User { user: key.user })? else {
@@ -82,6 +91,8 @@ fn migrate_event<V: View>(
     {
         send::nicknames::note(context, room, user, &room_state::parse(event.inline_content()))?;
     }
+    let relation = referrers::relation(room, &room_state::parse(event.inline_content()));
+    referrers::add(context, room, point, relation)?;
     if uploads::may_be_named_in(event.inline_content().as_bytes()) {
         uploads::attach(context, room, point)?;
     }

@@ -24,6 +24,7 @@ use crate::engine::prelude::*;
 use crate::engine::version::{FORMATTING, MATRIX_ROOMS, OWNERS, UNDO, WRITE_GATE};
 use crate::entity::{Role, RoomKind, Senders};
 use crate::lists::keys::Expiring;
+use crate::matrix::timeline::referrers;
 use crate::policy::enforce::has_strict_deletion;
 
 /// The maximum number of rooms that are told of a new profile. The user's other rooms keep the earlier one.
@@ -299,6 +300,7 @@ fn trim<V: View>(context: &mut Context<'_, V>, room: RoomId, before: Revision) -
         return Ok(());
     };
     let (to, mut bytes_left) = (Point::before(before), TRIMMED_BYTES_MAX);
+    referrers::trim(timeline.context, room, to)?;
     while bytes_left > 0 {
         let [from, to] = [timeline.row.trimmed_to, to].map(|point| at::Timeline { room, point });
         let events = timeline

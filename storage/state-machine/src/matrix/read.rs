@@ -8,12 +8,15 @@ mod devices;
 mod events;
 pub(super) mod export;
 mod invitations;
+mod memberships;
 mod notifying;
 mod preview;
 mod relations;
 mod room;
 pub(super) mod room_list;
 mod state;
+mod threads;
+mod times;
 mod unread;
 
 use std::cell::RefCell;

@@ -96,3 +96,10 @@ pub(crate) struct KnockRow {}
 /// Whether the member has chosen the display name, and the avatar. The values are in the member event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct NicknameRow(pub(super) [bool; 2]);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct ReferrerRow {
+    /// The list and the target under which the event is found.
+    pub(super) list: u32,
+    pub(super) target: Point,
+}

@@ -25,6 +25,7 @@ use crate::engine::prelude::*;
 use crate::engine::version::{MATRIX, OWNERS};
 use crate::fields;
 use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::matrix::timeline::referrers;
 
 /// A transaction id is remembered for the rest of its day and the next one, on the replicated clock.
 const DAY_MS: u64 = 24 * 3_600_000;
@@ -186,7 +187,9 @@ pub(super) fn store<V: View>(
     let (room, mut content) = (event.room, room_state::parse(&event.content));
     let is_slowed = gate::admit(context, &event, &mut content)?;
     let (first_rev, has_uploads) = (context.rev, uploads::may_be_named_in(event.content.as_bytes()));
+    let relation = referrers::relation(room, &content);
     let point = store_by_type(context, event, content, transaction)?;
+    referrers::add(context, room, point, relation.filter(|_| point.rev >= first_rev))?;
     // An event that changes no state is answered with the earlier one.
     if has_uploads && point.rev >= first_rev && context.version >= OWNERS {
         uploads::attach(context, room, point)?;

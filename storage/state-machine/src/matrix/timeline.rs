@@ -1,6 +1,8 @@
 //! Writes the events of a room that are not messages, and keeps the indexes of its state and its members.
 
 pub(super) mod former;
+pub(super) mod referrers;
+mod stays;
 mod words;
 
 use serde_json::{Value, json};
@@ -15,11 +17,10 @@ use crate::access::history::{MatrixMemberRow, MatrixRoomRow, Membership, Stay};
 use crate::access::room_state::{
     self, Relation, RoomStateRow, StoredContent, TimelineRow, Transaction, state_event, state_name,
 };
-use crate::access::stays::{Bound, History};
 use crate::chat::files;
+use crate::chat::history::periods;
 use crate::chat::history::visibility::first_seq_from;
 use crate::engine::prelude::*;
-use crate::engine::version::STAYS;
 use crate::entity::RoomKind;
 
 /// What a state event counts for beside its type, key and content.
@@ -225,7 +226,9 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         self.context
             .put_invisible(at::StateLog { room, point }, &StateLogRow { name });
         if (kind, key) == (HISTORY_VISIBILITY, "") {
+            let earlier = self.row;
             visibility::change(&mut self.row, point, content["history_visibility"].as_str());
+            periods::record(self.context, room, (earlier, previous), (self.row, point))?;
             self.store(Touched::Timeline { room });
         }
         Ok(point)
@@ -257,7 +260,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         let (is_joined, mut stay) = (membership == Membership::Join, before.and_then(|before| before.stay));
         if is_joined && !was(Membership::Join) {
             let invitation = before.filter(|_| was(Membership::Invite)).map(|row| row.event);
-            let first = self.row.start_of_stay(invitation, event);
+            let first = self.row.start_of_stay(self.shown_from(invitation)?, event);
             stay = Some(Stay {
                 joined: event,
                 left: None,
@@ -282,6 +285,9 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
             is_direct: read.room(room)?.kind == RoomKind::Direct,
             returned: before.map(|before| before.returned).unwrap_or_default(),
         };
+        if let Some(invited) = before.filter(|_| was(Membership::Invite)) {
+            self.record_invitation(user, invited.event, event)?;
+        }
         if let Some(stay) = row.stay.filter(|_| is_joined != was(Membership::Join)) {
             self.record_stay(user, stay)?;
         }
@@ -301,24 +307,6 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         }
         self.store(Touched::MatrixMember { room, user, is_joined });
         Ok(event)
-    }
-
-    /// Adds a stay that has just begun or ended to the user's history. The first one needs no row until it ends.
-    fn record_stay(&mut self, user: UserId, stay: Stay) -> Result<(), Fatal> {
-        let (read, room) = (self.context.read(), self.room);
-        if self.row.is_native || self.context.version < STAYS {
-            return Ok(());
-        }
-        let history = match (History::stored(&read, user, room)?, stay.left) {
-            (None, None) => return Ok(()),
-            (Some(earlier), None) => earlier.with(stay.start()..Bound::END),
-            (stored, Some(left)) => {
-                let end = Bound::after_messages(left.next(), &read.tail(room)?);
-                stored.unwrap_or_else(|| History::since(stay)).until(end)
-            }
-        };
-        history.store(self.context, user, room);
-        Ok(())
     }
 }
 

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use crate::access::content::decode_unrestricted;
 use crate::access::event_ids::Point;
 use crate::chat::history::search;
+use crate::chat::history::times;
 use crate::chat::rooms::retained;
 use crate::chat::rooms::retention::HOUR_MS;
 pub use crate::chat::rooms::retention::{RetentionIndexRow, RetentionPatch, check};
@@ -265,6 +266,9 @@ fn remove_messages<V: View>(
         }
         mentions::delete_retained(context, site, mentioned)?;
         files::remove_references(context, (room, seq), &row.files.0)?;
+        if let Some(key) = times::key(context.version, room, seq, &row) {
+            context.delete_invisible(key);
+        }
         first_rev.get_or_insert(row.head.created_rev);
         last = Some(row);
     }

@@ -2,7 +2,7 @@
 
 use crate::access::bans;
 use crate::access::event_ids::Point;
-use crate::access::history::Stay;
+use crate::access::history::{Membership, Stay};
 use crate::access::stays::{Bound, History};
 use crate::chat::history::search;
 use crate::engine::prelude::*;
@@ -60,18 +60,27 @@ pub(crate) fn of_outsider<V: View + ?Sized>(
 ) -> Result<Option<History>, Fatal> {
     let (room, user) = (found.room, who.id);
     let bound = |point| bound_at(read, room, &read.tail(room)?, point);
-    let own = match read.row(at::MatrixMember { user, room })?.and_then(|own| own.stay) {
-        Some(stay @ Stay { left: Some(left), .. }) if found.is_matrix.0 => {
-            let stays = History::stored(read, user, room)?.unwrap_or_else(|| History::since(stay));
-            Some(stays.until(bound(left.next())?))
-        }
+    let member = read.row(at::MatrixMember { user, room })?.filter(|_| found.is_matrix.0);
+    let is_gone =
+        member.is_some_and(|own| !own.is_forgotten && matches!(own.membership, Membership::Leave | Membership::Ban));
+    let own = match member.and_then(|own| own.stay) {
+        Some(stay @ Stay { left: Some(left), .. }) => match History::stored(read, user, room)? {
+            Some(stays) if stays.has_ended() => Some(stays),
+            stays => Some(stays.unwrap_or_else(|| History::since(stay)).until(bound(left.next())?)),
+        },
+        // The user was only invited.
+        None if is_gone => History::stored(read, user, room)?.filter(History::has_ended),
         _ => None,
     };
     let is_welcome = who.rights.public_rooms && split_fatal(bans::check(read, who, name, found))?.is_ok();
     let row = read.row(at::MatrixRoom { room })?.filter(|_| is_welcome);
     Ok(match row.and_then(|row| row.world_readable_from) {
         Some(_) if !found.is_matrix.0 => Some(History::UNRESTRICTED),
-        Some(from) => Some(own.unwrap_or(History::NONE).with(bound(from)?..Bound::END)),
+        Some(from) => {
+            let history = own.unwrap_or(History::NONE).with(bound(from)?..Bound::END);
+            let earlier = read.row(at::Periods { room })?.unwrap_or_default().world_readable;
+            Some(earlier.into_iter().fold(history, History::with))
+        }
         None => own,
     })
 }

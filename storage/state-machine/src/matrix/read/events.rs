@@ -192,9 +192,11 @@ impl RoomView<'_> {
         })?;
         // The events between two stays may change readable messages.
         if self.row.event_rev >= range.start.rev {
-            let [from, to] = [range.start, range.end].map(|point| at::Timeline { room: self.id, point });
-            let others = self.content().scan(from..to, backwards, limit)?.into_iter();
-            rows.extend(others.map(|(key, row)| (key.point, row.map(Box::new).map(Stored::Other))));
+            for part in self.history.with_changes().points(range.clone()) {
+                let [from, to] = [part.start, part.end].map(|point| at::Timeline { room: self.id, point });
+                let others = self.content().scan(from..to, backwards, limit)?.into_iter();
+                rows.extend(others.map(|(key, row)| (key.point, row.map(Box::new).map(Stored::Other))));
+            }
         }
         rows.sort_by_key(|(point, _)| *point);
         if backwards {

@@ -1,22 +1,31 @@
-//! Reads the events that refer to a message: edits, reactions, references and the replies in its thread.
+//! Reads the events that refer to another: edits, reactions, references and the replies in its thread.
 
 use std::ops::Range;
 
 use super::{Event, EventPage, RoomView};
 use crate::access::event_ids::Point;
-use crate::access::room_state::Relation;
-use crate::accounts::blocks;
+use crate::access::room_state::{Relation, parse};
 use crate::chat::history::visibility;
-use crate::chat::threads::{self, readable_replies};
 use crate::engine::prelude::*;
 use crate::matrix::messages;
+use crate::matrix::timeline::referrers::{self, List};
 use crate::matrix::timeline::related_key;
 
-/// A thread whose newest replies are all redacted, more than this many, has no summary.
-const REDACTED_REPLIES_MAX: usize = 32;
+/// The number of an event's newest edits among which a valid one is looked for, if the event is no message.
+const EDITS_CHECKED_MAX: usize = 32;
+
+impl Event {
+    /// Returns whether an event that is no message comes with its last edit and its thread. State events do not, by the
+    /// specification. Nor do events that have a relation themselves, so threads do not nest.
+    pub(super) fn may_have_bundles(&self) -> bool {
+        self.state_key.is_none()
+            && self.redacts.is_none()
+            && referrers::relation(self.id.room, &parse(&self.content)).is_none()
+    }
+}
 
 impl RoomView<'_> {
-    /// Returns a page of the events in the range that refer to the message. `rel_type` narrows the search, but the page
+    /// Returns a page of the events in the range that refer to the event. `rel_type` narrows the search, but the page
     /// may still have events of other types.
     pub fn related(
         &self,
@@ -26,21 +35,26 @@ impl RoomView<'_> {
         backwards: bool,
         limit: usize,
     ) -> Result<EventPage, Fatal> {
-        let Some(seq) = message.id.point.seq() else {
-            return Ok(EventPage::default());
-        };
-        let mut points = Vec::new();
-        for (relation, name) in [
-            (Relation::Edit, "m.replace"),
-            (Relation::Annotation, "m.annotation"),
-            (Relation::Other, ""),
-        ] {
-            if rel_type.is_none_or(|wanted| wanted == name || relation == Relation::Other) {
-                points.extend(self.related_points(seq, relation, range.clone(), backwards, limit + 1)?);
+        let (target, mut points) = (message.id.point, Vec::new());
+        let wants = |list: List| rel_type.is_none_or(|wanted| List::of(wanted) == list);
+        for list in [List::Edits, List::Annotations, List::Replies, List::Others] {
+            if wants(list) {
+                points.extend(self.referrers(list, target, range.clone(), backwards, limit + 1)?);
             }
         }
-        if rel_type.is_none_or(|wanted| wanted == "m.thread") {
-            points.extend(self.replies(seq, &range, backwards, limit + 1)?);
+        if let Some(seq) = target.seq() {
+            for (relation, is_wanted) in [
+                (Relation::Edit, wants(List::Edits)),
+                (Relation::Annotation, wants(List::Annotations)),
+                (Relation::Other, true),
+            ] {
+                if is_wanted {
+                    points.extend(self.related_points(seq, relation, range.clone(), backwards, limit + 1)?);
+                }
+            }
+            if wants(List::Replies) {
+                points.extend(self.replies(seq, &range, backwards, limit + 1)?);
+            }
         }
         points.sort();
         if backwards {
@@ -98,64 +112,45 @@ impl RoomView<'_> {
         })
     }
 
-    /// Returns a message's newest edit that the caller may read.
+    /// Returns the first `limit` points in the range that a list has for the target.
+    pub(super) fn referrers(
+        &self,
+        list: List,
+        target: Point,
+        range: Range<Point>,
+        backwards: bool,
+        limit: usize,
+    ) -> Result<Vec<Point>, Fatal> {
+        self.in_stays(range, backwards, limit, |part, limit| {
+            let rows = self
+                .snapshot
+                .read
+                .rows(list.keys(self.id, target, part), backwards, limit)?;
+            Ok(rows.into_iter().map(|(key, _)| key.point).collect())
+        })
+    }
+
+    /// Returns an event's newest edit that the caller may read.
     pub fn last_edit(&self, message: &Event) -> Result<Option<Event>, Fatal> {
-        let Some(seq) = message.id.point.seq().filter(|_| message.may_have_edits) else {
-            return Ok(None);
-        };
-        let last = self
-            .related_points(seq, Relation::Edit, self.visible.clone(), true, 1)?
-            .pop();
-        last.map_or(Ok(None), |point| self.event(point))
-    }
-
-    /// Returns the number of replies in a message's thread, the last of them, and whether the caller follows the thread.
-    /// Redacted replies at the thread's end are left out, and so are those of blocked users. Earlier ones still count.
-    pub fn thread_of(&self, message: &Event) -> Result<Option<(u64, Event, bool)>, Fatal> {
-        let (read, room, user) = (&self.snapshot.read, self.id, self.snapshot.who.id);
-        let point = message.id.point;
-        let Some(thread) = point
-            .seq()
-            .filter(|seq| *seq < self.tail.last_seq && Point::of_message(point.rev, *seq, 0) == point)
-        else {
-            return Ok(None);
-        };
-        let Some(row) = read.row(at::Thread { room, seq: thread })? else {
-            return Ok(None);
-        };
-        let (mut count, is_followed) = (
-            readable_replies(&self.content(), (room, thread), &row)?.0,
-            read.row(at::Follow { room, user, thread })?.is_some(),
-        );
-        let mut range = self.visible.clone();
-        for _ in 0..=REDACTED_REPLIES_MAX {
-            let Some(&point) = self.replies(thread, &range, true, 1)?.first() else {
-                break;
-            };
-            if let Some(last) = self.event(point)?.filter(|reply| reply.redacted_by.is_none())
-                && !blocks::is_blocked(read, last.sender_number, user)?
-            {
-                return Ok(Some((count, last, is_followed)));
+        let (target, range) = (message.id.point, self.visible.clone());
+        match target.seq() {
+            Some(seq) if message.may_have_edits => {
+                let last = self.related_points(seq, Relation::Edit, range, true, 1)?.pop();
+                last.map_or(Ok(None), |point| self.event(point))
             }
-            (count, range.end) = (count.saturating_sub(1), point);
+            None if message.redacted_by.is_none() && message.may_have_bundles() => {
+                for point in self.referrers(List::Edits, target, range, true, EDITS_CHECKED_MAX)? {
+                    if let Some(edit) = self.event(point)?
+                        && (edit.sender_number, &edit.kind) == (message.sender_number, &message.kind)
+                        && edit.state_key.is_none()
+                        && edit.redacted_by.is_none()
+                    {
+                        return Ok(Some(edit));
+                    }
+                }
+                Ok(None)
+            }
+            _ => Ok(None),
         }
-        Ok(None)
-    }
-
-    /// Returns the roots of the threads whose last readable reply is before the point, the newest reply first.
-    pub fn threads(&self, before: Point, limit: usize) -> Result<EventPage, Fatal> {
-        let (read, room) = (&self.snapshot.read, self.id);
-        let before = visibility::first_seq_from(read, room, &self.tail, before)?;
-        let rows = threads::latest(&self.content(), room, before, limit + 1)?;
-        let mut page = EventPage::default();
-        for (last, thread) in rows.iter().take(limit) {
-            if let Some(root) = messages::point_of(read, room, *thread)? {
-                page.events.extend(self.event(root)?);
-            }
-            if rows.len() > limit {
-                page.next = messages::point_of(read, room, *last)?;
-            }
-        }
-        Ok(page)
     }
 }

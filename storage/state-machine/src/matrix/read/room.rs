@@ -6,13 +6,14 @@
 //! | former member | the same, until they forget the room | nothing |
 //! | other user | since the room is `world_readable` | all, if it is `public` |
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::cmp::Reverse;
 use std::ops::Range;
 
 use serde_json::json;
 
 use super::invitations::RoleSince;
+use super::memberships::MembershipSince;
 use super::{Event, Snapshot};
 use crate::access::content::ContentReader;
 use crate::access::event_ids::{EventId, Point};
@@ -38,6 +39,10 @@ pub struct RoomView<'a> {
     pub(super) tail: RoomTailRow,
     /// The caller's roles that have been read so far, the newest first.
     pub(super) roles: RefCell<Vec<RoleSince>>,
+    /// The same for the caller's memberships.
+    pub(super) memberships: RefCell<Vec<MembershipSince>>,
+    /// The number of replies that have been read to count threads.
+    pub(super) checked_replies: Cell<usize>,
 }
 
 /// The caller's relation to a room. The deletion of a room counts as a leave.
@@ -206,6 +211,8 @@ impl<'a> RoomView<'a> {
             row,
             tail,
             roles: RefCell::default(),
+            memberships: RefCell::default(),
+            checked_replies: Cell::default(),
         })
     }
 

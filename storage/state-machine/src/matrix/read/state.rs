@@ -1,13 +1,18 @@
 //! Reads a room's state at a point, by following each current event back to the events that it replaced.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::ops::Range;
 
-use super::{Event, RoomView};
+use super::{Event, EventPage, RoomView};
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::MEMBER;
 use crate::access::room_state::{RoomStateRow, state_name};
 use crate::engine::prelude::*;
 use crate::matrix::users;
+
+/// The maximum number of hidden state events that the timeline of a sync passes. With more, it begins after them.
+const HIDDEN_STATE_MAX: usize = 64;
 
 /// A part of a room's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,6 +53,53 @@ impl RoomView<'_> {
             events.extend(self.follow_back(point, before)?.filter(|event| event.id.point >= from));
         }
         Ok(events)
+    }
+
+    /// Like [`Self::latest_events`], but goes on into earlier stays. Of the state events between the stays, the page has
+    /// those that still hold. So a client that applies the page ends with the right state.
+    #[doc(hidden)]
+    pub fn latest_events_with_state(
+        &self,
+        range: Range<Point>,
+        limit: usize,
+        is_wanted: &dyn Fn(&Event) -> bool,
+    ) -> Result<EventPage, Fatal> {
+        let mut page = self.latest_events(range.clone(), limit, is_wanted)?;
+        let (stays, mut hidden) = (Vec::from_iter(self.history.points(range.clone())), 0);
+        for pair in stays.windows(2).rev() {
+            let (start, gap, space) = (pair[0].start, pair[0].end..pair[1].start, limit - page.events.len());
+            if page.next != Some(gap.end) || space == 0 {
+                break;
+            }
+            let [from, to] = [gap.start, gap.end].map(|point| at::StateLog { room: self.id, point });
+            let changes = self.snapshot.read.rows(from..to, false, HIDDEN_STATE_MAX + 1)?;
+            hidden += changes.len();
+            if hidden > HIDDEN_STATE_MAX {
+                break;
+            }
+            let EventPage { mut events, next } = self.events(start..gap.end, true, space, is_wanted)?;
+            for (key, row) in changes {
+                let last = self.named_event(&row.name, range.end)?;
+                events.extend(last.filter(|event| event.id.point == key.point && is_wanted(event)));
+            }
+            events.sort_by_key(|event| Reverse(event.id.point));
+            let is_complete = next.is_none() && events.len() <= space;
+            events.truncate(space);
+            // The page must begin in a stay, because the state at any other point is hidden.
+            let Some(first) = events
+                .last()
+                .map(|event| event.id.point)
+                .filter(|first| *first < gap.start)
+            else {
+                break;
+            };
+            page.events.extend(events);
+            page.next = match is_complete {
+                true => (range.start.max(self.visible.start) < start).then_some(start),
+                false => Some(first),
+            };
+        }
+        Ok(page)
     }
 
     /// Returns the current event of each state that was set at this point or later.

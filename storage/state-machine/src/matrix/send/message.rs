@@ -22,7 +22,7 @@ use crate::engine::version::{FORMATTING, STAYS};
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::content::ID_BYTES_MAX;
 use crate::matrix::rows::{OriginalRow, SentEvent};
-use crate::matrix::timeline::Timeline;
+use crate::matrix::timeline::{Timeline, referrers};
 use crate::matrix::{NativeRoom, messages, mirror, run_native};
 use crate::policy::quota;
 
@@ -121,6 +121,7 @@ pub(super) fn send<V: View>(
             run_native(context, update)?;
         }
         (REACTION, Some(Relation::Annotation), Some((seq, _))) => react(context, room, *seq, &content)?,
+        (REACTION, Some(Relation::Annotation), None) => referrers::check_reaction(context, id, &content)?,
         (ENCRYPTED, Some(_), _) if content["m.relates_to"]["rel_type"] != "m.thread" => {}
         // An edit that changes no message is no message either, because clients hide it. Checks have seen only its new
         // text, so that also replaces its body.

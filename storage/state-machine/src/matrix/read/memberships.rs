@@ -1,0 +1,56 @@
+//! Finds the membership that the caller had at an event. Clients do not expect keys for events from before a join.
+
+use super::{RoomView, Snapshot};
+use crate::access::event_ids::Point;
+use crate::access::room_state::parse;
+use crate::engine::prelude::*;
+use crate::engine::version::STAYS;
+
+/// The maximum number of the caller's member events that a view reads. The membership before them is not known.
+const EVENTS_MAX: usize = 500;
+
+pub(super) struct MembershipSince {
+    since: Point,
+    previous: Option<Point>,
+    word: String,
+}
+
+impl Snapshot<'_> {
+    /// Returns whether all nodes accept a sync token that lists member events.
+    #[doc(hidden)]
+    pub fn tokens_may_list_members(&self) -> Result<bool, Fatal> {
+        Ok(self.read.version()? >= STAYS)
+    }
+}
+
+impl RoomView<'_> {
+    /// Returns the caller's membership right after the event. Root has none.
+    #[doc(hidden)]
+    pub fn membership_at(&self, event: Point) -> Result<Option<String>, Fatal> {
+        let (Snapshot { read, who, .. }, room) = (self.snapshot, self.id);
+        let mut known = self.memberships.borrow_mut();
+        while known.last().is_none_or(|last| last.since > event) {
+            if who.is_root() || known.len() == EVENTS_MAX {
+                return Ok(None);
+            }
+            let next = match known.last() {
+                Some(last) => last.previous,
+                // The events after the present join only change the profile.
+                None => read.row(at::MatrixMember { user: who.id, room })?.map(|own| {
+                    let stay = own.stay.filter(|stay| stay.left.is_none());
+                    stay.map_or(own.event, |stay| stay.joined)
+                }),
+            };
+            let point = next.unwrap_or(Point::START);
+            let row = read.unrestricted().row(at::Timeline { room, point })?;
+            let content = parse(row.as_ref().map_or("{}", |row| row.inline_content()));
+            known.push(MembershipSince {
+                since: point,
+                previous: row.and_then(|row| row.previous),
+                word: content["membership"].as_str().unwrap_or("leave").to_owned(),
+            });
+        }
+        let index = known.partition_point(|it| it.since > event);
+        Ok(Some(known[index].word.clone()))
+    }
+}
