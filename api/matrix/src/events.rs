@@ -41,6 +41,9 @@ struct Unsigned {
     age: Option<u128>,
     #[serde(skip_serializing_if = "Option::is_none")]
     transaction_id: Option<String>,
+    /// The reader's membership right after the event.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    membership: Option<String>,
     #[serde(flatten)]
     replaced: Option<Replaced>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -146,6 +149,17 @@ impl ClientEvent {
         })
     }
 
+    /// Converts the reader's own member event, in a room of which they may read nothing else.
+    pub(crate) fn own_member(event: Event) -> Result<Self, Fatal> {
+        let membership = text_of(&event, "membership");
+        Ok(Self::bare(event, None)?.with_membership(membership))
+    }
+
+    fn with_membership(mut self, membership: Option<String>) -> Self {
+        self.unsigned.membership = membership;
+        self
+    }
+
     /// Returns whether the reader's device has sent the event, and it may be a reply in a thread or its redaction.
     pub(crate) fn is_own_thread_change(&self) -> bool {
         self.unsigned.transaction_id.is_some()
@@ -154,7 +168,10 @@ impl ClientEvent {
 
     /// Converts an event with its redaction, the state that it replaced, its last edit and its thread.
     pub(crate) fn new(room: &RoomView<'_>, event: Event, room_id: Option<&str>) -> Result<Self, Fatal> {
-        let bare = |event| Self::bare(event, room_id);
+        let bare = |event: Event| {
+            let membership = room.membership_at(event.id.point)?;
+            Ok::<_, Fatal>(Self::bare(event, room_id)?.with_membership(membership))
+        };
         let redacted_because = room.redaction_of(&event)?.map(bare).transpose()?.map(Box::new);
         let replaced = room.replaced_by(&event)?.map(|earlier| {
             Ok::<_, Fatal>(Replaced {
@@ -164,7 +181,7 @@ impl ClientEvent {
             })
         });
         let edit = room.last_edit(&event)?.map(bare).transpose()?;
-        // A reply has no thread of its own, so this recursion ends.
+        // A reply has no thread of its own, or only a native one, so this recursion ends.
         let thread = room.thread_of(&event)?.map(|(count, last, current_user_participated)| {
             let latest_event = Self::new(room, last, room_id)?;
             Ok::<_, Fatal>(Thread {

@@ -39,16 +39,14 @@ pub(crate) struct RoomFilter {
 pub(crate) struct EventFilter {
     pub(crate) limit: Option<usize>,
     types: Option<Vec<String>>,
-    pub(crate) not_types: Option<Vec<String>>,
+    not_types: Option<Vec<String>>,
     senders: Option<Vec<String>>,
     not_senders: Option<Vec<String>>,
     rooms: Option<Vec<String>>,
     not_rooms: Option<Vec<String>>,
     contains_url: Option<bool>,
     pub(crate) lazy_load_members: bool,
-    /// No node knows which members a client has, so they are always sent again.
-    #[serde(rename = "include_redundant_members")]
-    _include_redundant_members: bool,
+    pub(crate) include_redundant_members: bool,
     pub(crate) unread_thread_notifications: bool,
 }
 

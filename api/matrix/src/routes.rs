@@ -140,6 +140,8 @@ pub fn router(service: Arc<Service>) -> Router {
         CLIENT GET "/events" Wait sync::events;
         CLIENT GET "/rooms/{room}/messages" Read history::messages;
         CLIENT GET "/rooms/{room}/event/{event}" Read history::event;
+        CLIENT GET "/events/{event}" Read history::event_by_id;
+        CLIENT_V1 GET "/rooms/{room}/timestamp_to_event" Read history::event_near;
         CLIENT GET "/rooms/{room}/context/{event}" Read history::context;
         CLIENT_V1 GET "/rooms/{room}/relations/{event}" | "/rooms/{room}/relations/{event}/{rel_type}"
             | "/rooms/{room}/relations/{event}/{rel_type}/{type}" Read history::relations;

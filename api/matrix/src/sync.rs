@@ -9,12 +9,12 @@ pub(crate) mod indexing;
 mod long_poll;
 pub(crate) mod notifier;
 pub(crate) mod presence;
+mod preview;
 mod response;
 mod room;
 pub(crate) mod sliding;
 mod typing;
 
-use quorate_state_machine::matrix::kinds::ENCRYPTED;
 use serde::Serialize;
 
 use self::long_poll::LongPoll;
@@ -52,6 +52,11 @@ pub(crate) async fn events(call: &Call<'_>) -> Reply {
         end: String,
         chunk: Vec<Any>,
     }
+    if let Some(id) = call.param("room_id")
+        && let Some(page) = preview::follow(call, id).await?
+    {
+        return reply(page);
+    }
     // This response has no `limited`, so a repetition with fewer events would lose the others unnoticed.
     if call.events_max < EVENTS_MAX {
         return Err(Size::sync_error());
@@ -61,12 +66,7 @@ pub(crate) async fn events(call: &Call<'_>) -> Reply {
     let from = from.unwrap_or(SyncToken::new(poll.position));
     let (start, mut filter) = (from.to_string(), Filter::default());
     filter.room.timeline.limit = Some(EVENTS_MAX);
-    if let Some(id) = call.param("room_id") {
-        filter.room.rooms = Some(vec![id.to_owned()]);
-        // Leave out encrypted events, because only a sync brings their keys. After a reload, Element previews even a
-        // joined room until its first sync has ended.
-        filter.room.timeline.not_types = Some(vec![ENCRYPTED.to_owned()]);
-    }
+    filter.room.rooms = call.param("room_id").map(|id| vec![id.to_owned()]);
     let response = wait(call, poll, Some(from), &filter, false).await?;
     let mut chunk: Vec<Any> = response.account_data.events.into_iter().map(Any::Other).collect();
     for (id, room) in response.rooms.join.into_iter().chain(response.rooms.leave) {
@@ -97,7 +97,9 @@ async fn wait(
     loop {
         let changes = poll.next(since.as_ref(), is_behind).await?;
         let mark = since.as_ref().map(|token| token.presence).unwrap_or_default();
+        let members = since.as_ref().map(|token| token.members.clone()).unwrap_or_default();
         let query = Query {
+            members: &members,
             service: call.service,
             count_cache: &call.app.counts,
             server_name: call.server_name,
@@ -122,6 +124,14 @@ async fn wait(
                 .await?;
         }
         let (mut response, token) = built.ok_or_else(Size::sync_error)?;
+        let token = token.with_members(
+            response
+                .rooms
+                .join
+                .values()
+                .flat_map(|room| &room.members)
+                .chain(&members),
+        );
         if changes.is_last || full_state || !response.is_empty() {
             // matrix-js-sdk reports such a send as failed if the sync brings the event first.
             if response.rooms.join.values().any(RoomSection::has_own_thread_change) {

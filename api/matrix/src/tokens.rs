@@ -3,13 +3,16 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::str::FromStr;
 
-use quorate_state_machine::matrix::Point;
+use quorate_state_machine::matrix::{Event, Point};
 use quorate_state_machine::{Epoch, Position, Revision, RoomId, SpaceId};
 
 /// The maximum number of rooms in which a sync shows typing. It keeps the token short.
 pub(crate) const TYPING_ROOMS_MAX: usize = 16;
+/// The maximum number of member events that a token lists. Those that were sent earlier are sent again when needed.
+const MEMBERS_MAX: usize = 8;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SyncToken {
@@ -20,6 +23,8 @@ pub(crate) struct SyncToken {
     pub(crate) presence: PresenceMark,
     /// The rooms in which the client shows typing, each with a hash of the typists. Nodes share no counter for that.
     pub(crate) typing: BTreeMap<RoomId, u32>,
+    /// The marks of the member events that were last loaded lazily, the newest first.
+    pub(crate) members: Vec<u32>,
 }
 
 /// When a sync last looked at the presence, and a hash of what it found.
@@ -27,6 +32,13 @@ pub(crate) struct SyncToken {
 pub(crate) struct PresenceMark {
     pub(crate) at_s: u64,
     pub(crate) hash: u32,
+}
+
+/// Returns the hash by which a token lists a member event. A build with another hash only sends the event again.
+pub(crate) fn member_mark(event: &Event) -> u32 {
+    let mut hasher = DefaultHasher::new();
+    (event.id.room.0, event.id.point, &event.content).hash(&mut hasher);
+    hasher.finish() as u32
 }
 
 impl SyncToken {
@@ -37,7 +49,13 @@ impl SyncToken {
             received: None,
             presence: PresenceMark::default(),
             typing: BTreeMap::new(),
+            members: Vec::new(),
         }
+    }
+
+    pub(crate) fn with_members<'a>(self, marks: impl Iterator<Item = &'a u32>) -> Self {
+        let members = marks.copied().take(MEMBERS_MAX).collect();
+        Self { members, ..self }
     }
 
     pub(crate) fn received(&self) -> Revision {
@@ -48,6 +66,7 @@ impl SyncToken {
 impl fmt::Display for SyncToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "s{}_{}", self.epoch, self.revision)?;
+        self.members.iter().try_for_each(|mark| write!(f, "_m{mark}"))?;
         self.received.iter().try_for_each(|rev| write!(f, "_d{rev}"))?;
         if self.presence != PresenceMark::default() {
             write!(f, "_p{}-{}", self.presence.at_s, self.presence.hash)?;
@@ -75,6 +94,7 @@ impl FromStr for SyncToken {
             let mut token = Self::new(Position::after(epoch, SpaceId::MAIN, revision));
             for part in parts {
                 match part.split_at_checked(1)? {
+                    ("m", mark) if token.members.len() < MEMBERS_MAX => token.members.push(mark.parse().ok()?),
                     ("d", rev) => token.received = Some(Revision(rev.parse().ok()?)),
                     ("p", mark) => (token.presence.at_s, token.presence.hash) = pair(mark)?,
                     _ => token

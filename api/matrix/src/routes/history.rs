@@ -3,8 +3,9 @@
 use std::ops::Range;
 
 use quorate_state_machine::Fatal;
-use quorate_state_machine::matrix::{Event, EventPage, Point, RoomView, StateScope};
+use quorate_state_machine::matrix::{Event, EventId, EventPage, Point, RoomView, StateScope};
 use serde::Serialize;
+use serde_json::json;
 
 use crate::call::{Call, Reply, reply};
 use crate::error::Error;
@@ -143,16 +144,35 @@ pub(super) async fn preview(call: &Call<'_>) -> Reply {
 
 pub(super) async fn event(call: &Call<'_>) -> Reply {
     let (room, point) = call.event_in_path()?;
-    let read = call.read(false, |state| {
-        let Some(room) = state.find_room(room)? else {
-            return Ok(None);
-        };
-        Ok(room
-            .event(point)?
-            .map(|event| ClientEvent::new(&room, event, Some(call.segment("room"))))
-            .transpose()?)
+    one_event(call, Some(EventId::new(room, point))).await
+}
+
+/// The deprecated form, which names no room.
+pub(super) async fn event_by_id(call: &Call<'_>) -> Reply {
+    one_event(call, EventId::parse(call.segment("event"))).await
+}
+
+async fn one_event(call: &Call<'_>, id: Option<EventId>) -> Reply {
+    // Counting the event's thread can take long.
+    let read = call.read(true, |state| {
+        if let Some(id) = id
+            && let Some(room) = state.find_room(id.room)?
+            && let Some(event) = room.event(id.point)?
+        {
+            return Ok(Some(ClientEvent::new(&room, event, Some(&call.room_id(id.room)))?));
+        }
+        Ok(None)
     });
     reply(read.await?.ok_or_else(no_event)?)
+}
+
+pub(super) async fn event_near(call: &Call<'_>) -> Reply {
+    let (room, backwards) = (call.room_in_path()?, Paging::parse(call, "f")?.backwards);
+    let missing = || Error::bad_request("M_MISSING_PARAM", "`ts` is required");
+    let at_ms = call.parsed::<u64>("ts")?.ok_or_else(missing)?;
+    let read = call.read(true, |state| Ok(state.room(room)?.event_near(at_ms, backwards)?));
+    let event = read.await?.ok_or_else(no_event)?;
+    reply(json!({ "event_id": event.id.to_string(), "origin_server_ts": event.at_ms }))
 }
 
 pub(super) async fn context(call: &Call<'_>) -> Reply {

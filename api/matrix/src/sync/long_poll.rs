@@ -15,7 +15,7 @@ use crate::error::Error;
 use crate::tokens::SyncToken;
 
 /// The longest wait. A longer time-out counts as this one, so that proxies do not end the request.
-const TIMEOUT_MS_MAX: u64 = 60_000;
+pub(super) const TIMEOUT_MS_MAX: u64 = 60_000;
 /// How often a waiting sync announces its user, whose presence would otherwise end during a long wait.
 const PRESENCE_INTERVAL: Duration = Duration::from_secs(20);
 /// How long a sync holds back a write of its own device, if a client needs the write's answer first.

@@ -42,6 +42,8 @@ struct State {
     members: HashMap<RoomId, HashSet<UserId>>,
     memberships: usize,
     typists: Typists,
+    /// Wakes those who watch a room from outside. An entry lasts until the sweep after its last request.
+    previews: HashMap<RoomId, watch::Sender<()>>,
 }
 
 struct Listener {
@@ -86,6 +88,18 @@ impl Notifier {
     /// Returns the names of those who are typing in these rooms.
     pub(super) fn typing_in(&self, rooms: &HashSet<RoomId>) -> BTreeMap<RoomId, Vec<String>> {
         self.lock().typists.in_rooms(rooms)
+    }
+
+    /// Returns a channel that changes with the room. `now` is a position that this node has applied.
+    pub(super) fn watch_room(&self, room: RoomId, now: Position) -> watch::Receiver<()> {
+        let mut state = self.lock();
+        state.position.get_or_insert(now);
+        self.first_listener.notify_one();
+        state
+            .previews
+            .entry(room)
+            .or_insert_with(|| watch::Sender::new(()))
+            .subscribe()
     }
 
     /// Begins to track a user. `now` is a position that this node has applied.
@@ -221,6 +235,9 @@ impl State {
     }
 
     fn wake_members(&mut self, room: RoomId, changed_at: Option<Revision>) {
+        if let Some(wake) = self.previews.get(&room).filter(|_| changed_at.is_some()) {
+            wake.send_replace(());
+        }
         for user in self.members.get(&room).into_iter().flatten() {
             if let Some(listener) = self.listeners.get_mut(user) {
                 listener.mark(changed_at.map(|rev| (room, rev)));
@@ -267,6 +284,8 @@ impl State {
         for user in idle.map(|(user, _)| *user).collect::<Vec<_>>() {
             self.drop_listener(user);
         }
-        self.position.take_if(|_| self.listeners.is_empty());
+        self.previews.retain(|_, wake| !wake.is_closed());
+        self.position
+            .take_if(|_| self.listeners.is_empty() && self.previews.is_empty());
     }
 }

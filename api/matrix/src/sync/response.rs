@@ -33,6 +33,8 @@ pub(super) struct Query<'a> {
     pub(super) presence: (PresenceMark, Option<u64>),
     /// Whether the client's token was from before a restore. It must then fetch all keys again.
     pub(super) is_restored: bool,
+    /// The marks of member events that the client has.
+    pub(super) members: &'a [u32],
     pub(super) changes: &'a Changes,
     pub(super) filter: &'a Filter,
     pub(super) full_state: bool,

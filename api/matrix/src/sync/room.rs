@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, MEMBER, NAME};
+use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, CREATE, MEMBER, NAME};
 use quorate_state_machine::matrix::{Event, EventId, OwnMembership, Point, RoomView, Snapshot, StateScope};
 use quorate_state_machine::{Fatal, Revision, RoomId};
 use serde::Serialize;
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::response::Query;
 use crate::events::{ClientEvent, Ignored, PlainEvent, content_of, members_of_senders, state_text};
 use crate::push::counts::Counter;
-use crate::tokens::PageToken;
+use crate::tokens::{PageToken, member_mark};
 
 const TIMELINE_EVENTS_DEFAULT: usize = 10;
 /// The number of members by which a client names a room without a name, and the number among whom they are chosen.
@@ -35,6 +35,9 @@ pub(super) struct RoomSection {
     state: Events<ClientEvent>,
     pub(super) account_data: Events<PlainEvent>,
     pub(super) ephemeral: Events<PlainEvent>,
+    /// The marks of the member events that were loaded lazily.
+    #[serde(skip)]
+    pub(super) members: Vec<u32>,
     /// The summary and the unread counts of a joined room.
     #[serde(flatten)]
     counts: BTreeMap<&'static str, Value>,
@@ -124,7 +127,7 @@ impl RoomReader<'_> {
             } else {
                 &mut section.state.events
             };
-            list.push(ClientEvent::bare(event, None)?);
+            list.push(ClientEvent::own_member(event)?);
             section.timeline.prev_batch.get_or_insert(PageToken(self.own.event));
         }
         Ok(section)
@@ -147,7 +150,7 @@ impl RoomReader<'_> {
             .min(self.events_max);
         let is_wanted = |event: &Event| filter.timeline.wants(event) && !self.ignored.hides(event);
         let mut page = match filter.timeline.wants_room(self.id) {
-            true => room.latest_events(from..end, limit, &is_wanted)?,
+            true => room.latest_events_with_state(from..end, limit, &is_wanted)?,
             false => Default::default(),
         };
         page.events.reverse();
@@ -155,12 +158,25 @@ impl RoomReader<'_> {
         let mut state = self.state_before(room, &page.events, start..end, heroes)?;
         state.retain(|event| filter.state.wants(event) && filter.state.wants_room(self.id));
         let mut section = RoomSection::default();
+        if filter.state.lazy_load_members && !state.is_empty() && self.state.tokens_may_list_members()? {
+            if !(self.is_new() || self.query.full_state || filter.state.include_redundant_members) {
+                let is_known = |event: &Event| event.kind == MEMBER && self.query.members.contains(&member_mark(event));
+                state.retain(|event| event.id.point >= from || !is_known(event));
+            }
+            section.members = state
+                .iter()
+                .filter(|event| event.kind == MEMBER)
+                .map(member_mark)
+                .collect();
+        }
+        // Synapse lets the first sync page back from its end, if the timeline has the whole room.
+        let is_whole = self.query.since.is_none() && page.events.first().is_some_and(|first| first.kind == CREATE);
         section.state.events = ClientEvent::all(room, state, None)?;
         section.timeline = Timeline {
             events: ClientEvent::all(room, page.events, None)?,
             // A client that rejoins must drop the timeline that it has.
             limited: page.next.is_some() || (self.is_new() && self.query.since.is_some()),
-            prev_batch: Some(PageToken(start)),
+            prev_batch: Some(PageToken(if is_whole { end } else { start })),
         };
         for (kind, content) in self.state.account_data(self.room, self.since())? {
             if filter.account_data.wants_type(&kind) && filter.account_data.wants_room(self.id) {
