@@ -36,6 +36,11 @@ pub(crate) async fn check(call: &Call<'_>) -> Result<Authentication, Error> {
         Ok((state.sign_in_methods()?, state.my_name().to_owned()))
     });
     let ((methods, own_name), auth) = (read.await?, call.content()?["auth"].take());
+    if methods.is_oauth {
+        return Err(Error::forbidden(
+            "this app signed in by OAuth: do this on your account page",
+        ));
+    }
     let Some((session, confirmed_until_ms)) = methods.session else {
         return Err(Error::forbidden(
             "an application service must sign in as the user for this",

@@ -17,6 +17,7 @@ mod filter;
 mod interactive_auth;
 mod leader;
 mod middleware;
+mod oauth;
 mod push;
 mod routes;
 mod size;

@@ -36,13 +36,14 @@ use quorate_service::admission::concurrency::Class;
 
 use crate::app::App;
 use crate::middleware::{self, BODY_BYTES_MAX, BULK_BYTES_MAX, Endpoint};
-use crate::{leader, sync};
+use crate::{leader, oauth, sync};
 
 /// The prefixes of each group of paths. Older clients use `r0`.
 const ROOT: &[&str] = &[""];
 const CLIENT: &[&str] = &["/_matrix/client/v3", "/_matrix/client/r0"];
 const CLIENT_V1: &[&str] = &["/_matrix/client/v1"];
 const UNSTABLE: &[&str] = &["/_matrix/client/unstable"];
+const OAUTH: &[&str] = &["/_matrix/oauth"];
 const MEDIA: &[&str] = &["/_matrix/client/v1/media", "/_matrix/media/v3", "/_matrix/media/r0"];
 
 /// Lists endpoints, each as its prefixes, method, paths, class of concurrency and handler. A limit for the body may
@@ -101,6 +102,19 @@ pub fn router(service: Arc<Service>) -> Router {
         CLIENT GET "/auth/m.login.sso/done" Read sso::ask_confirmation;
         CLIENT POST "/auth/m.login.sso/done" Write sso::confirm;
         CLIENT_V1 POST "/appservice/{service}/ping" Wait app_services::ping;
+
+        CLIENT_V1 GET "/auth_metadata" Read oauth::metadata;
+        UNSTABLE GET "/org.matrix.msc2965/auth_metadata" Read oauth::metadata;
+        OAUTH GET "/.well-known/openid-configuration" Read oauth::metadata;
+        OAUTH GET "/keys" Read oauth::keys;
+        OAUTH POST "/register" Read oauth::clients::register;
+        OAUTH GET "/authorize" Read oauth::consent::open;
+        OAUTH GET "/consent" Read oauth::consent::describe;
+        OAUTH POST "/consent" Write oauth::consent::give;
+        OAUTH POST "/token" Write oauth::tokens::grant;
+        OAUTH POST "/revoke" Write oauth::tokens::revoke;
+        OAUTH GET "/account" Read oauth::account::open;
+        OAUTH POST "/account" Write oauth::account::act;
 
         CLIENT GET "/devices" | "/devices/{device}" Read devices::get;
         CLIENT PUT "/devices/{device}" Write devices::rename;

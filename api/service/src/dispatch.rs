@@ -131,6 +131,7 @@ fn runs_audited_commands(command: &Command) -> bool {
         | Command::CreateMatrixRoom(_)
         | Command::UpgradeRoom(_)
         | Command::EditDevices(_)
+        | Command::Approve(_)
         | Command::AddServiceUser(_) => true,
         _ => false,
     }

@@ -35,7 +35,7 @@ pub(super) async fn capabilities(call: &Call<'_>) -> Reply {
     let available: Value = versions.iter().map(|version| (*version, "stable")).collect();
     reply(json!({ "capabilities": {
         "m.room_versions": { "default": ROOM_VERSION, "available": available },
-        "m.change_password": { "enabled": methods.has_password },
+        "m.change_password": { "enabled": methods.has_password && !methods.is_oauth },
         "m.get_login_token": { "enabled": has_login_tokens },
         "m.3pid_changes": { "enabled": false },
     }}))

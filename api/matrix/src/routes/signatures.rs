@@ -12,7 +12,8 @@ use serde_json::{Map, Value, json};
 
 use crate::call::{Call, Reply, reply, reply_empty};
 use crate::error::Error;
-use crate::interactive_auth::{self, Authentication};
+use crate::interactive_auth::Authentication;
+use crate::oauth::account;
 
 /// A user's first keys need no authentication. Replacing them does.
 pub(super) async fn upload_keys(call: &Call<'_>) -> Reply {
@@ -31,7 +32,7 @@ pub(super) async fn upload_keys(call: &Call<'_>) -> Reply {
         Err(error) if error.refusal == Some(Code::Conflict) => {}
         written => return written.and_then(|_| reply_empty()),
     }
-    if let Authentication::Challenge(response) = interactive_auth::check(call).await? {
+    if let Authentication::Challenge(response) = account::check_reset(call).await? {
         return Ok(response);
     }
     command.is_authenticated = true;

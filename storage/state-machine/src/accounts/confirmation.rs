@@ -152,6 +152,9 @@ pub(super) fn check<V: View + ?Sized>(
     if who.session.is_none() {
         return Ok(());
     }
+    if is_app(read, who)? {
+        return Err(AccountRefusal::OnlyInPage.into());
+    }
     // Nobody is there to confirm for a program, so an admin's key acts for others without a confirmation.
     if sessions::own_terms(read, who)?.is_key {
         return match user == who.id {
@@ -169,6 +172,9 @@ pub(crate) fn check_removal<V: View>(context: &Context<'_, V>, user: UserId) -> 
     let Some((token, _)) = who.session.filter(|_| applies) else {
         return Ok(());
     };
+    if is_app(&read, who)? {
+        return Err(AccountRefusal::OnlyInPage.into());
+    }
     // A Matrix client can confirm at an issuer, unless the user has both a password and a second factor.
     if let Some(own) = read.row(at::DeviceToken { token })? {
         let device = own.device.as_str();
@@ -178,6 +184,15 @@ pub(crate) fn check_removal<V: View>(context: &Context<'_, V>, user: UserId) -> 
         }
     }
     check_confirmed(&read, who)
+}
+
+/// Returns whether the caller is an app that signed in by OAuth. No confirmation gives it more rights.
+pub(crate) fn is_app<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<bool, Fatal> {
+    let session = who.session.map(|(token, _)| read.row(at::Session { token }));
+    Ok(session
+        .transpose()?
+        .flatten()
+        .is_some_and(|it| it.rotation.0.client.is_some()))
 }
 
 fn check_confirmed<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<(), Stop> {

@@ -47,6 +47,8 @@ pub enum AccountRefusal {
     InviteeHasAccount,
     #[doc(hidden)]
     Mail(MailRefusal),
+    #[doc(hidden)]
+    OnlyInPage,
 }
 
 impl AccountRefusal {
@@ -67,6 +69,7 @@ impl AccountRefusal {
             | Self::OldPasswordNeeded
             | Self::OnlyThroughIssuer
             | Self::AskedWithKey
+            | Self::OnlyInPage
             | Self::RootHasToken => Code::Forbidden,
             Self::NoFactor | Self::NoKey { .. } => Code::NotFound,
             Self::PasskeyExists | Self::TooManyPasskeys { .. } | Self::TooManyKeys { .. } => Code::Conflict,
@@ -110,6 +113,7 @@ impl AccountRefusal {
                 "the policy asks for your old password: use PUT /v1/me/password or `quorate user change-password`"
             }
             Self::OnlyThroughIssuer => "you sign in through another system, and may not change how you sign in",
+            Self::OnlyInPage => "this session may not do that: sign in on the chat page, and do it there",
             Self::AskedWithKey => "a key cannot change how its own user signs in",
             Self::RootHasToken => "root signs in only with its token: make this request as a user",
             Self::MayNotInvite => "the policy does not let you invite people: ask an admin",

@@ -93,10 +93,10 @@ use crate::lists::refusals::restrictions::Restriction;
 use crate::lists::timers::Tick;
 use crate::lists::upgrades::RaiseVersion;
 use crate::matrix::{
-    AddServiceUser, AddSignatures, AdvanceAppService, ClaimKeys, ClaimedKeys, CreateMatrixRoom, EditDevices,
+    AddServiceUser, AddSignatures, AdvanceAppService, Approve, ClaimKeys, ClaimedKeys, CreateMatrixRoom, EditDevices,
     EditKeyBackup, EditPushRule, EditPusher, EnableMatrix, ForgetRoom, KeepUpload, KeyBackupState, NoteSync,
     OpenServiceSession, PublishRoom, PutAccountData, PutAlias, PutAppService, PutReadMarkers, PutSigningKeys,
-    SendEvent, SendToDevices, SentToDevices, UpgradeRoom, UploadKeys,
+    RedeemCode, SendEvent, SendToDevices, SentToDevices, UpgradeRoom, UploadKeys,
 };
 use crate::moderation::bans::BanUser;
 use crate::moderation::bulk_redactions::{AdvanceRedactions, RedactAllOf};
@@ -474,6 +474,10 @@ commands! {
     RedeemLoginToken -> SessionCreated, once;
     #[doc(hidden)]
     UpgradeRoom -> EventId, keyed;
+    #[doc(hidden)]
+    Approve -> Changed, once;
+    #[doc(hidden)]
+    RedeemCode -> SessionCreated, once;
 }
 
 impl Command {

@@ -108,6 +108,7 @@ use crate::matrix::devices::cross_signing::{SigningKeys as SigningKeysRow, UserS
 use crate::matrix::devices::key_backup::{BackupKeyRow, KeyBackupsRow};
 use crate::matrix::devices::key_changes::KeyChangeRow;
 use crate::matrix::devices::keys::{KeyCountsRow, OneTimeKeyRow, UploadedKeysRow};
+use crate::matrix::devices::oauth::{AppCodesRow, OwnSignInRow};
 use crate::matrix::devices::to_device::{InboxSizeRow, ToDeviceRow};
 use crate::matrix::devices::{DeviceRow, DeviceTokenRow};
 use crate::matrix::earlier_stays::StaysBackfillRow;
@@ -400,6 +401,12 @@ keys! {
     /// An access token of a session that is refreshed.
     #[doc(hidden)]
     AccessToken { token: TokenHash } = 0x7d, AccessTokenRow = 15, Nothing;
+    /// The OAuth codes that the user has given to apps.
+    #[doc(hidden)]
+    AppCodes { user: UserId } = 0x9f, AppCodesRow = 15, User;
+    /// A session that did not come from the user's issuer.
+    #[doc(hidden)]
+    OwnSignIn { user: UserId, began: Revision } = 0xaa, OwnSignInRow = 15, User;
     /// The key that encrypts the challenges and tickets of sign-ins.
     SignInKey {} = 0xc6, SignInKeyRow = 247, Nothing;
     /// A challenge or a ticket that has been used.

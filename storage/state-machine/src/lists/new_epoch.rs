@@ -150,6 +150,8 @@ impl NewEpoch {
             KeyGroup::all::<at::ServiceSession>(),
             KeyGroup::all::<at::LoginSession>(),
             KeyGroup::all::<at::AccessToken>(),
+            KeyGroup::all::<at::AppCodes>(),
+            KeyGroup::all::<at::OwnSignIn>(),
             KeyGroup::all::<at::PasswordToken>(),
             KeyGroup::all::<at::InviteLink>(),
             KeyGroup::all::<at::SignInKey>(),

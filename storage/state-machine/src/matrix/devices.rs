@@ -7,6 +7,7 @@ pub(crate) mod cross_signing;
 pub(crate) mod key_backup;
 pub(crate) mod key_changes;
 pub(crate) mod keys;
+pub(crate) mod oauth;
 pub(crate) mod to_device;
 
 use super::{pushers, run_native};
@@ -41,6 +42,7 @@ pub(crate) struct DeviceRow {
     /// How long the session lasts after a use. `None` if a use does not prolong it.
     pub(super) idle_ttl_ms: Option<u64>,
     /// The time on the replicated clock until which a sign-in at an issuer counts as interactive authentication.
+    /// A device that signed in by OAuth may only replace the cross-signing keys until then.
     pub(crate) confirmed_until_ms: u64,
     /// The signed identity keys, as JSON.
     pub(super) keys: Option<String>,
@@ -100,6 +102,7 @@ pub(crate) fn session_began<V: View>(
     let id = session.device.as_deref().and_then(|it| it.strip_prefix(LABEL_PREFIX));
     match id.filter(|id| !id.is_empty() && !session.terms.0.is_key) {
         Some(id) if super::is_ready(&context.read())? => attach(context, session.user, id, token, idle_ttl_ms),
+        None if idle_ttl_ms.is_some() => oauth::note_own_sign_in(context, session),
         _ => Ok(()),
     }
 }
@@ -175,6 +178,7 @@ pub(crate) fn session_ended<V: View>(
     token: TokenHash,
     session: &SessionRow,
 ) -> Result<(), Fatal> {
+    oauth::session_ended(context, session);
     match context.read().row(at::DeviceToken { token })? {
         Some(row) if session.expires_ms > context.now_ms() => delete(context, session.user, &row.device),
         _ => Ok(()),

@@ -67,7 +67,7 @@ pub(super) fn check(logins: &[TokenHash]) -> Result<(), Rejection> {
 }
 
 /// Replaces the logins of a session.
-pub(super) fn set<V: View>(
+pub(crate) fn set<V: View>(
     context: &mut Context<'_, V>,
     token: TokenHash,
     logins: Vec<TokenHash>,

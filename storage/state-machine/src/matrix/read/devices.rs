@@ -2,11 +2,13 @@
 
 use super::Snapshot;
 use crate::access::event_ids::Point;
+use crate::accounts::confirmation::is_app;
 use crate::accounts::factors;
 use crate::engine::prelude::*;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::devices::cross_signing::{self, SigningKeys};
 use crate::matrix::devices::key_backup::{BackupKey, BackupKeyRow, BackupScope, BackupVersion};
+use crate::matrix::devices::oauth::AppCode;
 use crate::matrix::devices::to_device::ALL_SENDERS;
 use crate::matrix::devices::{self, DeviceRow};
 use crate::matrix::pushers::Pusher;
@@ -66,6 +68,9 @@ pub struct SignInMethods {
     pub has_password: bool,
     pub has_factor: bool,
     pub has_identity: bool,
+    /// Whether the caller is an app that signed in by OAuth.
+    #[doc(hidden)]
+    pub is_oauth: bool,
     /// The number of the caller's session, and the time on the replicated clock until which an issuer has confirmed it.
     pub session: Option<(Revision, u64)>,
 }
@@ -101,6 +106,13 @@ impl Snapshot<'_> {
         Ok(self.read.first(&KeyGroup::all::<at::InviteLink>())?.is_some())
     }
 
+    /// Returns the user's OAuth code with this hash. It may be used or expired.
+    #[doc(hidden)]
+    pub fn app_code(&self, user: UserId, hash: TokenHash) -> Result<Option<AppCode>, Fatal> {
+        let codes = self.read.row(at::AppCodes { user })?.unwrap_or_default();
+        Ok(codes.0.into_iter().find(|code| code.hash == hash))
+    }
+
     pub fn sign_in_methods(&self) -> Result<SignInMethods, Fatal> {
         let (read, user) = (&self.read, self.who.id);
         let confirmed_until_ms = self.own_device()?.map_or(0, |row| row.confirmed_until_ms);
@@ -108,6 +120,7 @@ impl Snapshot<'_> {
             has_password: read.user(user)?.password_hash.is_some(),
             has_factor: factors::of_user(read, user)?.is_some(),
             has_identity: read.first(&KeyGroup::of::<at::UserIdentity>(user))?.is_some(),
+            is_oauth: is_app(read, &self.who)?,
             session: self.who.session.map(|(_, began)| (began, confirmed_until_ms)),
         })
     }

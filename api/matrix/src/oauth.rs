@@ -1,0 +1,110 @@
+//! Sign-in by OAuth 2.0 (ADR 42). This file has the discovery. A sign-in then passes `clients`, `consent` and `tokens`.
+
+pub(crate) mod account;
+pub(crate) mod clients;
+pub(crate) mod consent;
+pub(crate) mod tokens;
+
+use axum::response::IntoResponse;
+use base64::Engine;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use http::{StatusCode, header};
+use quorate_service::error::Cause;
+use quorate_service::replica::Level;
+use quorate_state_machine::engine::version::GetVersion;
+use quorate_state_machine::matrix::{Approve, OAUTH};
+use reqwest::Url;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::json;
+
+use crate::call::{Call, Reply, reply};
+use crate::error::Error;
+
+const GRANT_TYPES: [&str; 2] = ["authorization_code", "refresh_token"];
+
+pub(crate) async fn metadata(call: &Call<'_>) -> Reply {
+    let issuer = issuer(call)?;
+    if call.query(call.anonymous(), Level::Local, GetVersion::default).await? < OAUTH {
+        return Err(not_offered("OAuth needs cluster version 6"));
+    }
+    reply(json!({
+        "issuer": issuer,
+        "authorization_endpoint": format!("{issuer}authorize"),
+        "token_endpoint": format!("{issuer}token"),
+        "revocation_endpoint": format!("{issuer}revoke"),
+        "registration_endpoint": format!("{issuer}register"),
+        "jwks_uri": format!("{issuer}keys"),
+        "account_management_uri": format!("{issuer}account"),
+        "account_management_actions_supported": account::ACTIONS,
+        "response_types_supported": ["code"],
+        "response_modes_supported": ["query", "fragment"],
+        "grant_types_supported": GRANT_TYPES,
+        "code_challenge_methods_supported": ["S256"],
+        "token_endpoint_auth_methods_supported": ["none"],
+        "revocation_endpoint_auth_methods_supported": ["none"],
+        "id_token_signing_alg_values_supported": ["none"],
+        "prompt_values_supported": ["create"],
+    }))
+}
+
+/// Nothing is signed, but older versions of Element Web load this list.
+pub(crate) async fn keys(call: &Call<'_>) -> Reply {
+    public_url(call)?;
+    reply(json!({ "keys": [] }))
+}
+
+/// Returns the address of the chat page.
+fn public_url<'a>(call: &Call<'a>) -> Result<&'a str, Error> {
+    let is_secure = |url: &str| Url::parse(url).is_ok_and(|url| url.scheme() == "https" || is_loopback(&url));
+    match call.service.public_url.as_deref() {
+        Some(url) if is_secure(url) => Ok(url),
+        _ => Err(not_offered("OAuth needs a `--public-url` with https")),
+    }
+}
+
+/// Returns the error that makes clients use `/login`.
+fn not_offered(why: &str) -> Error {
+    Error::new(StatusCode::NOT_FOUND, "M_UNRECOGNIZED", why)
+}
+
+/// Returns the URL that all endpoints begin with. It lies below `/_matrix`, which proxies pass on.
+fn issuer(call: &Call<'_>) -> Result<String, Error> {
+    Ok(format!("{}/_matrix/oauth/", public_url(call)?))
+}
+
+fn is_loopback(url: &Url) -> bool {
+    url.scheme() == "http" && matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"))
+}
+
+/// Sends the browser to a view of the chat page, which gets the request's query.
+fn open_view(call: &Call<'_>, view: &str) -> Reply {
+    let url = format!(
+        "{}/#{view}={}",
+        public_url(call)?,
+        call.parts.uri.query().unwrap_or_default()
+    );
+    Ok((StatusCode::SEE_OTHER, [(header::LOCATION, url)]).into_response())
+}
+
+/// Records what the user of the chat page agrees to. The page learns from `cause` that it must confirm its session.
+async fn approve(call: &Call<'_>, approval: Approve) -> Result<(), Error> {
+    match call.write(approval).await {
+        Err(error) if error.cause == Some(Cause::Confirmation) => Err(error.with("cause", "confirmation")),
+        written => written.map(drop),
+    }
+}
+
+/// Returns an error in the form of RFC 6749.
+fn refusal(code: &'static str, text: &str) -> Error {
+    Error::invalid(text).with("error", code).with("error_description", text)
+}
+
+/// Returns the value as JSON in base64url.
+fn pack(value: &impl Serialize) -> String {
+    BASE64_URL_SAFE_NO_PAD.encode(serde_json::to_vec(value).expect("the value is plain data"))
+}
+
+fn unpack<T: DeserializeOwned>(text: &str) -> Option<T> {
+    serde_json::from_slice(&BASE64_URL_SAFE_NO_PAD.decode(text).ok()?).ok()
+}
