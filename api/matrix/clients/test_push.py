@@ -26,6 +26,9 @@ class Phone:
         ok(user.request("POST", f"{CLIENT}/pushers/set", self.pusher | {"append": append}))
 
     def notifications(self):
+        return [it for it in self.pushes() if "event_id" in it]
+
+    def pushes(self):
         received = [request.json["notification"] for request in self.gateway.requests]
         return [it for it in received if it["devices"][0]["pushkey"] == self.pushkey]
 
@@ -171,7 +174,21 @@ def test_the_count_is_the_number_of_unread_rooms(gateway, ada, bob):
 
     assert [count_after(room) for room in (first, first, second)] == [1, 1, 2]
     ok(bob.matrix.mark_read(bob.last_message(first)))
+    until(lambda: phone.pushes()[-1]["counts"] == {"unread": 1})
     assert count_after(second) == 1
+
+
+def test_a_streamed_message_notifies_once_with_its_whole_text(gateway, ada, bob):
+    room, phone = room_of(ada, bob), Phone(bob, gateway)
+    ok(ada.request("POST", f"{room.v1}/messages", {"text": "Green", "streaming": True}))
+    message = ada.last_message(room)
+    phone.receive(ada.say(room, "meanwhile").event_id)
+    ok(ada.request("PATCH", message.v1, {"text": "Green tea", "streaming": False}))
+    ok(ada.request("PATCH", message.v1, {"text": "Black tea"}))
+    phone.receive(ada.say(room, "last").event_id)
+    assert [it["content"]["body"] for it in phone.notifications()] == ["meanwhile", "Green tea", "last"]
+    assert bob.event(message)["content"]["body"] == "Green tea"
+    assert bob.sync()["rooms"]["join"][room.id]["unread_notifications"]["notification_count"] == 3
 
 
 def test_muted_rooms_and_ignored_senders_are_silent(nodes, gateway, ada, bob):
@@ -237,9 +254,10 @@ def test_a_users_own_rules_apply_in_their_order_and_reach_the_other_devices(gate
 
     assert put(".m.rule.mine", "x").status_code == 400
     assert refusal(bob.request("DELETE", f"{RULES}/content/tea")) == (404, "M_NOT_FOUND")
-    assert bob.get(f"{CLIENT}/notifications")["notifications"]
     ok(bob.request("PUT", f"{RULES}/override/.m.rule.master/enabled", {"enabled": True}))
-    assert bob.get(f"{CLIENT}/notifications")["notifications"] == []
+    ada.say(room, "silenced")
+    sounds = [it["actions"][1]["value"] for it in bob.get(f"{CLIENT}/notifications")["notifications"]]
+    assert sounds == ["pot", "tea", "default", "tea", "green"]
 
 
 def test_a_pusher_ends_with_a_rejection_or_a_sign_out_and_another_user_pauses_it(nodes, gateway, ada):

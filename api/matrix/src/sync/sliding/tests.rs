@@ -103,6 +103,7 @@ fn rows_of_first_screen(rooms: usize) -> usize {
     let question = ReadMatrix::new(true, |state| {
         let (notifier, changes) = (Notifier::default(), Changes::first());
         let first = Builder {
+            count_cache: &Default::default(),
             state,
             notifier: &notifier,
             server_name: "localhost",

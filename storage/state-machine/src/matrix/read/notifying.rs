@@ -3,7 +3,7 @@
 use super::{Event, RoomView};
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::MESSAGE;
-use crate::access::room_state;
+use crate::access::room_state::{self, Relation};
 use crate::chat::mentions::MENTIONS_COUNTED_MAX;
 use crate::chat::receipts::ReadState;
 use crate::engine::prelude::*;
@@ -11,6 +11,7 @@ use crate::engine::streaming::Streaming;
 use crate::matrix::messages;
 use crate::matrix::receipts::{MAIN, MEMBER_RECEIPTS_MAX};
 use crate::matrix::rows::{OriginalRow, Receipt};
+use crate::matrix::timeline::related_key;
 
 /// An event that is more relations away from a thread than this is in no thread.
 const RELATIONS_MAX: usize = 4;
@@ -141,15 +142,21 @@ impl RoomView<'_> {
         let target = match point.seq() {
             _ if event.kind != MESSAGE => None,
             Some(_) => Some(point),
-            None => relation_of(&event).map(|(_, target)| target),
+            None => relation_of(&event)
+                .filter(|(kind, _)| kind == "m.replace")
+                .map(|(_, target)| target),
         };
         let Some(target) = target else { return Ok(Some(event)) };
-        let message = messages::at_point(&self.content(), room, target)?;
-        let streaming = message.map_or(Streaming::Never, |(_, row)| row.streaming.0);
+        let Some((seq, row)) = messages::at_point(&self.content(), room, target)? else {
+            return Ok(Some(event));
+        };
+        let streaming = row.streaming.0;
         if target == point {
             return Ok((streaming == Streaming::Never).then_some(event));
         }
-        if streaming.ended_rev() != Some(point.rev) {
+        // An interrupted message can be finished later. Only its first end notifies.
+        let [from, to] = [Point::START, point].map(|point| related_key(room, seq, Relation::Edit, point));
+        if streaming.ended_rev() < Some(point.rev) || !self.content().rows(from..to, false, 1)?.is_empty() {
             return Ok(Some(event));
         }
         Ok(self.event(target)?.map(|mut message| {

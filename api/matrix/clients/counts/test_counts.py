@@ -1,0 +1,72 @@
+"""The counts of a sync. Most tests sync between their steps, so that the node's cache must follow."""
+
+import pytest
+
+from people import CLIENT, ok, related, text
+
+RULES = f"{CLIENT}/pushrules/global"
+
+
+@pytest.fixture
+def room(ada, bob):
+    room = ada.matrix.create_room()
+    ada.add(room, bob)
+    return room
+
+
+def counts(user, room, by_thread=False):
+    """Returns the notifications and the highlights, by thread."""
+    synced = user.get(f"{CLIENT}/sync", filter={"room": {"timeline": {"unread_thread_notifications": by_thread}}})
+    joined = synced["rooms"]["join"][room.id]
+    found = {"main": joined["unread_notifications"]} | joined.get("unread_thread_notifications", {})
+    return {thread: (it["notification_count"], it["highlight_count"]) for thread, it in found.items()}
+
+
+def send(user, room, content):
+    return ok(user.matrix.send_event(room, "m.room.message", content))["event_id"]
+
+
+def test_an_event_counts_by_the_rules_of_its_time_until_it_is_redacted_or_hidden(ada, bob, room):
+    early = ada.say(room, "an outage")
+    send(ada, room, {"msgtype": "m.notice", "body": "a notice"})
+    keyword = {"pattern": "outage", "actions": ["notify", {"set_tweak": "highlight"}]}
+    ok(bob.request("PUT", f"{RULES}/content/outage", keyword))
+    ada.say(room, "another outage")
+    ok(bob.request("DELETE", f"{RULES}/content/outage"))
+    ok(bob.request("PUT", f"{RULES}/room/{room.id}", {"actions": []}))
+    ada.say(room, "a silent outage")
+    send(bob, room, text("this is no receipt"))
+    assert counts(bob, room) == {"main": (2, 1)}
+    ok(ada.matrix.redact(early))
+    assert counts(bob, room) == {"main": (1, 1)}
+    ok(bob.request("PUT", f"{CLIENT}/user/{bob.id}/account_data/m.ignored_user_list", {"ignored_users": {ada.id: {}}}))
+    assert counts(bob, room) == {"main": (0, 0)}
+
+
+def test_a_receipt_clears_its_own_thread_or_all(ada, bob, room):
+    def read(event_id, **body):
+        return bob.request("POST", f"{room.matrix}/receipt/m.read.private/{event_id}", body)
+
+    root = send(ada, room, text("Tea?"))
+    reply = send(ada, room, text("Green") | related("m.thread", root))
+    edit = {"m.new_content": text("Black"), "m.mentions": {"user_ids": [bob.id]}} | related("m.replace", reply)
+    send(ada, room, text("* Black") | edit)
+    last = send(ada, room, text("Cake?"))
+    assert counts(bob, room) == {"main": (4, 1)}
+    assert [read(reply, thread_id="main").status_code, read(last, thread_id=root).status_code] == [400, 400]
+    ok(read(reply, thread_id=root))
+    assert counts(bob, room, True) == {"main": (2, 0), root: (1, 1)}
+    ok(read(last, thread_id="main"))
+    assert counts(bob, room, True) == {"main": (0, 0), root: (1, 1)}
+    assert [it["read"] for it in bob.get(f"{CLIENT}/notifications")["notifications"]] == [True, False, True, True]
+    ok(read(last))
+    assert counts(bob, room, True) == {"main": (0, 0)}
+
+
+def test_a_long_backlog_keeps_its_mention_and_a_native_send_clears_it(ada, bob, room):
+    send(ada, room, text("you") | {"m.mentions": {"user_ids": [bob.id]}})
+    for _ in range(6):
+        ok(ada.request("POST", f"{room.v1}/messages", {"messages": [{"text": "tea"}] * 100}))
+    assert counts(bob, room) == {"main": (500, 1)}
+    ok(bob.request("POST", f"{room.v1}/messages", {"text": "Enough"}))
+    assert counts(bob, room) == {"main": (0, 0)}
