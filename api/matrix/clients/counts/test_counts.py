@@ -66,7 +66,7 @@ def test_a_receipt_clears_its_own_thread_or_all(ada, bob, room):
 def test_a_long_backlog_keeps_its_mention_and_a_native_send_clears_it(ada, bob, room):
     send(ada, room, text("you") | {"m.mentions": {"user_ids": [bob.id]}})
     for _ in range(6):
-        ok(ada.request("POST", f"{room.v1}/messages", {"messages": [{"text": "tea"}] * 100}))
+        ok(ada.request("POST", f"{room.v1}/messages/batch", {"messages": [{"text": "tea"}] * 100}))
     assert counts(bob, room) == {"main": (500, 1)}
     ok(bob.request("POST", f"{room.v1}/messages", {"text": "Enough"}))
     assert counts(bob, room) == {"main": (0, 0)}
