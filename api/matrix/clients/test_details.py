@@ -18,16 +18,15 @@ def test_json_inside_strings_is_refused_before_it_is_expanded():
     assert (response.status_code, response.json()["errcode"]) == (400, "M_NOT_JSON")
 
 
-def test_a_ban_by_a_stranger_is_not_in_the_sync_but_the_end_of_an_invitation_is():
+def test_a_ban_by_a_stranger_is_in_the_sync_until_the_room_is_forgotten():
     ada, eve = User.create("ada"), User.create("eve")
     room, since = eve.matrix.create_room(), ada.sync()["next_batch"]
     ok(eve.matrix.ban(room, ada))
-    ok(eve.matrix.unban(room, ada))
-    assert not ada.sync(since)["rooms"]["leave"]
-    ok(eve.matrix.invite(room, ada))
-    since = ada.sync(since)["next_batch"]
-    ok(eve.matrix.ban(room, ada))
-    assert ada.sync(since)["rooms"]["leave"].keys() == {room.id}
+    for answer in (ada.sync(since), ada.sync()):
+        left = answer["rooms"]["leave"][room.id]
+        assert [event["state_key"] for event in left["state"]["events"] + left["timeline"]["events"]] == [ada.id]
+    ok(ada.request("POST", f"{room.matrix}/forget", {}))
+    assert not ada.sync()["rooms"]["leave"]
 
 
 def test_a_member_of_a_native_room_cannot_write_with_member_events():

@@ -283,6 +283,13 @@ def use_account(user, room):
     user.get(f"{own}/rooms/{room.id}/tags")
 
 
+def knock_and_upgrade(owner, guest):
+    room = owner.matrix.create_room()
+    ok(owner.matrix.set_state(room, "m.room.join_rules", {"join_rule": "knock"}))
+    call(guest, "POST", f"{CLIENT}/knock/{room.id}", {})
+    call(owner, "POST", f"{room.matrix}/upgrade", {"new_version": "11"})
+
+
 def use_directory(owner, guest, room, avatar):
     name = f"#{unique('tea')}:{SERVER}"
     alias, listing = f"{CLIENT}/directory/room/{quote(name)}", f"{CLIENT}/directory/list/room/{room.id}"
@@ -393,6 +400,7 @@ def test_answers_and_events_fit_the_schemas(checker):
     use_devices(ada)
     use_push(bob)
     use_space(ada, rooms[1])
+    knock_and_upgrade(ada, bob)
 
     direct = ok(ada.request("PUT", f"/v1/direct/{bob.name}", {}))
     ada.say(Room(direct["room"], f"!{direct['id']}:{SERVER}"), "Between us")

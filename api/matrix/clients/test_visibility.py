@@ -111,4 +111,4 @@ def test_the_redaction_of_an_ignored_moderator_arrives_without_its_reason(ada, b
     ok(ada.request("PUT", f"{room.matrix}/redact/{message.event_id}/first", {"reason": "Rude"}))
     assert "Rude" not in str(bob.event(message))
     [redaction] = bob.sync(since)["rooms"]["join"][room.id]["timeline"]["events"]
-    assert (redaction["redacts"], redaction["content"]) == (message.event_id, {})
+    assert (redaction["redacts"], redaction["content"]) == (message.event_id, {"redacts": message.event_id})

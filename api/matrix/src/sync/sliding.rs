@@ -203,7 +203,7 @@ impl Builder<'_> {
             };
             response.has_own_join |= own.joined >= start;
             has_new_direct_room |= own.is_direct && own.joined >= start;
-            let is_gone = matches!(own.membership, Membership::Leave | Membership::Ban) && own.departed >= start;
+            let is_gone = matches!(own.membership, Membership::Leave | Membership::Ban) && Some(own.event) >= start;
             if is_gone && request.wants_rooms() {
                 let id = ids::room_id(room, self.server_name);
                 response.rooms.insert(id, Room::left(state, room, &own)?);
@@ -259,9 +259,7 @@ impl Builder<'_> {
                 is_direct: selection.direct.contains(&id),
                 events_max: size.events_max(self.events_max),
             };
-            let own = state
-                .membership(room)?
-                .filter(|own| own.membership == Membership::Invite);
+            let own = state.membership(room)?.filter(|own| own.is_waiting());
             if let Some(invitation) = own.filter(|_| !selected.is_known) {
                 let entry = size.count(reader.invited(room, &invitation)?);
                 response.rooms.insert(id, entry);
