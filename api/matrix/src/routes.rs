@@ -66,6 +66,7 @@ macro_rules! endpoints {
 pub fn router(service: Arc<Service>) -> Router {
     let table = endpoints! {
         ROOT GET "/.well-known/matrix/client" Read server::well_known;
+        ROOT GET "/.well-known/matrix/support" Read server::support;
         ROOT GET "/_matrix/client/versions" Read server::versions;
         CLIENT GET "/capabilities" Read server::capabilities;
         CLIENT GET "/voip/turnServer" Read server::turn_server;

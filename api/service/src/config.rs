@@ -30,6 +30,9 @@ pub struct ServiceOptions {
     pub outgoing_proxy: Option<Proxy>,
     /// The origin at which people reach the cluster. OpenID Connect and passkeys need it.
     pub public_url: Option<String>,
+    /// The web page on which users find help.
+    #[doc(hidden)]
+    pub support_page: Option<String>,
     /// The attempts to sign in that one address may make per second.
     pub sign_in_rate: SignInRate,
     /// Further settings of issuers, by their `iss`.

@@ -47,6 +47,8 @@ pub struct Service {
     /// See [`ServiceOptions::public_url`].
     pub public_url: Option<String>,
     #[doc(hidden)]
+    pub support_page: Option<String>,
+    #[doc(hidden)]
     pub hides_node_urls: bool,
     pub turn: TurnServers,
     pub concurrency: ConcurrencyLimiter,
@@ -116,6 +118,7 @@ impl Service {
             sign_ins: SignInLimiter::new(options.sign_in_rate),
             issuers: Issuers::new(&accounts.issuers, &options.issuers),
             public_url: options.public_url,
+            support_page: options.support_page,
             hides_node_urls: options.hides_node_urls,
             turn: options.turn,
             key_use: KeyUse::default(),

@@ -19,6 +19,13 @@ pub(super) async fn well_known(call: &Call<'_>) -> Reply {
     reply(json!({ "m.homeserver": { "base_url": url } }))
 }
 
+pub(super) async fn support(call: &Call<'_>) -> Reply {
+    match &call.service.support_page {
+        Some(page) => reply(json!({ "support_page": page })),
+        None => Err(Error::not_found("the nodes have no `--support-page`")),
+    }
+}
+
 pub(super) async fn versions(_: &Call<'_>) -> Reply {
     let current = (1..=MINOR_VERSION).map(|minor| format!("v1.{minor}"));
     let versions: Vec<String> = ["r0.6.1".to_owned()].into_iter().chain(current).collect();

@@ -213,6 +213,13 @@ impl AccountSettings {
             }
             options.public_url = Some(parse_origin("public-url", text)?);
         }
+        if let Some(text) = &self.support_page {
+            let page = Url::parse(text)
+                .ok()
+                .filter(|url| matches!(url.scheme(), "http" | "https"));
+            let invalid = || InvalidConfig("support-page: expected a URL such as https://example.org/help".to_owned());
+            options.support_page = Some(page.ok_or_else(invalid)?.into());
+        }
         let tables = self.issuer.as_deref().unwrap_or_default();
         for (issuer, more) in issuers::parse(tables)? {
             if more.client.is_some() && options.public_url.is_none() {

@@ -40,6 +40,10 @@ pub(crate) struct AccountSettings {
     /// [example: `https://chat.example.org`]
     #[arg(long, env = "QUORATE_PUBLIC_URL", value_name = "ORIGIN")]
     pub(crate) public_url: Option<String>,
+    /// Web page on which users find help and the operator's contact. The Matrix API tells it to anybody
+    /// [example: `https://example.org/help`]
+    #[arg(long, env = "QUORATE_SUPPORT_PAGE", value_name = "URL")]
+    pub(crate) support_page: Option<String>,
     /// External systems whose tokens sign users in. Only the file can have this setting.
     #[arg(skip)]
     pub(crate) issuer: Option<Vec<IssuerSettings>>,
