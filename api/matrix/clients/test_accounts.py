@@ -131,12 +131,14 @@ def test_a_second_factor_cannot_be_avoided():
     assert desk.status() == "signed out"
 
 
-def test_a_new_password_ends_the_other_sessions():
+def test_a_new_password_ends_the_other_sessions_unless_their_devices_shall_stay():
     ada = Device.of_new_user("ada", password=PASSWORD)
     desk, native = ada.another("DESK"), ok(ROOT.request("POST", f"/v1/users/{ada.name}/sessions", {}))["token"]
-    ok(ada.post("/account/password", {"new_password": "staple 123456", "logout_devices": False, "auth": ada.auth()}))
-    assert (desk.status(), ada.device_ids()) == ("signed out", {"PHONE"})
+    ok(ada.post("/account/password", {"new_password": "another horse", "logout_devices": False, "auth": ada.auth()}))
+    assert desk.status() == "signed in"
     assert User(ada.name, native).request("GET", "/v1/me").status_code == 401
+    ok(ada.post("/account/password", {"new_password": "staple 123456", "auth": ada.auth("another horse")}))
+    assert (desk.status(), ada.device_ids()) == ("signed out", {"PHONE"})
     assert error_of(ada.login()) == FORBIDDEN
     # Without a second factor, digits at the end are a part of the password.
     assert ada.sign_in("staple 123456").status() == "signed in"

@@ -26,6 +26,8 @@ ENDPOINTS, EVENTS = DATA / "api/client-server", DATA / "event-schemas/schema"
 MEDIA = "/_matrix/media/v3"
 # These endpoints need an issuer, an application service or a TURN server, which the shared nodes lack.
 NEEDS_SETTINGS = "/login/sso/|/appservice/.*/ping|/turnServer"
+# These endpoints always refuse, because addresses are changed through /v1.
+REFUSED = "POST .*(/requestToken|/3pid(/add|/bind|/delete)?)$"
 
 pytestmark = pytest.mark.skipif(
     not CHECKOUT, reason="QUORATE_TEST_MATRIX_SPEC must name a checkout of matrix-org/matrix-spec at the tag v1.11"
@@ -175,7 +177,9 @@ def sign_in_and_out(nobody):
     account = {"username": name, "password": password}
     session = call(nobody, "POST", f"{CLIENT}/register", account, 401)["session"]
     auth = {"auth": {"type": "m.login.dummy", "session": session}}
-    first = User(name, call(nobody, "POST", f"{CLIENT}/register", account | auth)["access_token"])
+    pair = call(nobody, "POST", f"{CLIENT}/register", account | auth | {"refresh_token": True})
+    first = User(name, call(nobody, "POST", f"{CLIENT}/refresh", pair)["access_token"])
+    nobody.get(f"{CLIENT_V1}/register/m.login.registration_token/validity", token="unknown")
     call(nobody, "GET", f"{CLIENT}/register/available", status=400, username=name)
     login = {"type": "m.login.password", "identifier": {"type": "m.id.user", "user": name}}
     call(nobody, "POST", f"{CLIENT}/login", login | {"password": "wrong"}, 403)
@@ -193,6 +197,11 @@ def use_devices(peer):
     call(phone, "PUT", f"{CLIENT}/devices/DESK", {"display_name": "Desk"})
     for path in ("devices", "devices/DESK", "account/3pid", "thirdparty/protocols"):
         phone.get(f"{CLIENT}/{path}")
+
+    phone.get(f"{CLIENT}/admin/whois/{phone.id}")
+    call(phone, "POST", f"{CLIENT_V1}/login/get_token", auth)
+    for path in (f"/user/{phone.id}/openid/request_token", "/account/3pid/unbind"):
+        ok(phone.post(path, {}))
 
     identity, keys = phone.upload_identity(), CrossSigning(phone)
     ok(phone.upload(one_time_keys=one_time_keys("a"), fallback_keys=one_time_keys("b")))
@@ -421,6 +430,8 @@ def test_answers_and_events_fit_the_schemas(checker):
 
     # An endpoint that the nodes serve must be called above.
     for operation in set(checker.operations) - checker.succeeded:
-        if operation.path.startswith("/_matrix") and not re.search(NEEDS_SETTINGS, operation.path):
+        if re.match(REFUSED, f"{operation.method} {operation.path}"):
+            assert ada.request("POST", operation.path, {}).status_code in (400, 403)
+        elif operation.path.startswith("/_matrix") and not re.search(NEEDS_SETTINGS, operation.path):
             response = nobody.request(operation.method, re.sub(r"{\w+}", "x", operation.path))
             assert response.json().get("errcode") == "M_UNRECOGNIZED", f"{operation.method} {operation.path}"

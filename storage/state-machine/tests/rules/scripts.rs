@@ -117,6 +117,7 @@ scripts! {
     rooms
     sending
     services
+    session_tokens
     sessions
     shared_locks
     strangers

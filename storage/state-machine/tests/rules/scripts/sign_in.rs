@@ -1,14 +1,16 @@
 //! Script verbs for second factors, keys, and issuers that decide roles.
 
 use quorate_state_machine::accounts::bot_keys::{AddKey, ListKeys, NoteKeyUse, RevokeKey};
-use quorate_state_machine::accounts::confirmation::{ChangePassword, ConfirmSession};
+use quorate_state_machine::accounts::confirmation::{ChangePassword, ChangePasswordKeepingDevices, ConfirmSession};
 use quorate_state_machine::accounts::factors::{AddFactor, Factor, GetFactors, NewFactor, Passkey, RemoveFactor, Totp};
 use quorate_state_machine::accounts::issuers::login::SignInWithLogin;
 use quorate_state_machine::accounts::issuers::logout::EndLogins;
 use quorate_state_machine::accounts::issuers::{ConfirmWithIssuer, SignInWithIssuer, Statement};
 use quorate_state_machine::accounts::one_time::{GetSignInKey, KeepSignInKey};
 use quorate_state_machine::accounts::proofs::{CountGuess, Proof, SignInWithFactor};
-use quorate_state_machine::{Caller, Command, Identity, Revision, UserId, WhoAmI};
+use quorate_state_machine::accounts::sessions::login_token::RedeemLoginToken;
+use quorate_state_machine::accounts::sessions::refresh::{NewPair, NoteAccessToken, RefreshSession};
+use quorate_state_machine::{Caller, Command, CreateSession, Identity, Revision, UserId, WhoAmI};
 
 use super::accounts::{identity, token_hash};
 use super::{comma_list, word};
@@ -53,6 +55,31 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
         },
         "guess" => CountGuess::new(UserId(number(part))).into(),
         "change-password" => ChangePassword::new(word(part), word(part)).into(),
+        "change-password-keeping-devices" => {
+            ChangePasswordKeepingDevices(ChangePassword::new(word(part), word(part))).into()
+        }
+        "refresh" => Command::from(RefreshSession {
+            session: token_hash(&word(part)),
+            shown: part.take("shown").as_deref().map(token_hash),
+            client: part.take("client").as_deref().map(token_hash),
+            pair: NewPair {
+                access: token_hash(&word(part)),
+                refresh: token_hash(&word(part)),
+                ttl_ms: 1000,
+            },
+        }),
+        "use-access-token" => NoteAccessToken(token_hash(&word(part))).into(),
+        "redeem-login-token" => Command::from(RedeemLoginToken {
+            login_token: token_hash(&word(part)),
+            asker: token_hash(&part.take("asker").unwrap()),
+            session: Box::new(CreateSession {
+                user: word(part),
+                password_hash: "hash".to_owned(),
+                token: token_hash(&word(part)),
+                device: None,
+                ttl_ms: TTL_MS,
+            }),
+        }),
         "keep-sign-in-key" => KeepSignInKey::new([number(part) as u8; 32]).into(),
         "add-key" => AddKey::new(word(part), word(part), token_hash(&word(part)), part.number("ttl")).into(),
         "revoke-key" => RevokeKey::new(word(part), Revision(number(part))).into(),

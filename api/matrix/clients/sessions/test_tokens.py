@@ -1,0 +1,114 @@
+"""Refresh, login, OpenID and registration tokens, and what keeps a session alive."""
+
+from devices import FORBIDDEN, OWN_URL, PASSWORD, Device, enable_matrix, error_of, own_node
+from people import CLIENT, CLIENT_V1, ROOT, User, ok, text
+
+from support import URLS, until
+
+UNKNOWN = (401, "M_UNKNOWN_TOKEN")
+TOKEN_STAGE = "m.login.registration_token"
+NOBODY = User("nobody", None, URLS[1])
+
+
+def refresh(pair, url=URLS[1]):
+    return User("nobody", None, url).request("POST", f"{CLIENT}/refresh", {"refresh_token": pair["refresh_token"]})
+
+
+def holder(user, answer):
+    return Device(user.name, answer["access_token"], user.url, answer.get("device_id"))
+
+
+def test_a_refresh_keeps_the_session_and_survives_a_lost_answer():
+    ada = Device.of_new_user("ada", password=PASSWORD)
+    first = ok(ada.login(refresh_token=True))
+    send = ("PUT", f"{ada.matrix.create_room().matrix}/send/m.room.message/once", text("Tea"))
+    sent = ok(holder(ada, first).request(*send))
+    lost, second = ok(refresh(first)), ok(refresh(first, URLS[2]))
+    third = ok(refresh(second))
+    assert [error_of(refresh(pair)) for pair in (first, lost)] == [UNKNOWN, UNKNOWN]
+    assert error_of(refresh({"refresh_token": third["access_token"]})) == UNKNOWN
+    assert User(ada.name, third["refresh_token"]).request("GET", "/v1/me").status_code == 401
+
+    desk = holder(ada, third)
+    assert desk.get("/v1/me")["user"] == ada.name
+    assert desk.get(f"{CLIENT}/account/whoami")["device_id"] == first["device_id"]
+    assert ok(desk.request(*send)) == sent
+    until(lambda: error_of(refresh(second)) == UNKNOWN)
+    ok(desk.post("/logout", {}))
+    assert (desk.status(), refresh(third).json()["soft_logout"]) == ("signed out", False)
+
+
+def test_a_login_token_needs_the_password_and_works_once():
+    ada = Device.of_new_user("ada", URLS[2], password=PASSWORD)
+    assert ada.request("POST", f"{CLIENT_V1}/login/get_token", {}).status_code == 401
+    token = ok(ada.request("POST", f"{CLIENT_V1}/login/get_token", {"auth": ada.auth()}))["login_token"]
+    login = ("POST", f"{CLIENT}/login", {"type": "m.login.token", "token": token})
+    assert holder(ada, ok(NOBODY.request(*login))).get("/v1/me")["user"] == ada.name
+    assert error_of(NOBODY.request(*login)) == FORBIDDEN
+
+
+def test_an_openid_token_only_names_its_user_and_ends_with_the_session(ada, bob):
+    ask, userinfo = f"{CLIENT}/user/{ada.id}/openid/request_token", "/_matrix/federation/v1/openid/userinfo"
+    assert error_of(bob.request("POST", ask, {})) == FORBIDDEN
+    token = ok(ada.request("POST", ask, {}))["access_token"]
+    assert NOBODY.get(userinfo, access_token=token) == {"sub": ada.id}
+    for path in ("/v1/me", f"{CLIENT}/account/whoami"):
+        assert User(ada.name, token).request("GET", path).status_code == 401
+    login = {"type": "m.login.token", "token": f"login.{token}"}
+    assert error_of(NOBODY.request("POST", f"{CLIENT}/login", login)) == FORBIDDEN
+    ok(ada.request("POST", f"{CLIENT}/logout", {}))
+    assert error_of(NOBODY.request("GET", userinfo, access_token=token)) == UNKNOWN
+
+
+def test_whois_is_for_the_user_and_admins_and_an_unconfirmed_address_is_not_listed(bob):
+    ada = Device.of_new_user("ada", email="unconfirmed@example.org")
+    whois = f"{CLIENT}/admin/whois/{ada.id}"
+    assert error_of(bob.request("GET", whois)) == FORBIDDEN
+    ok(ROOT.request("PATCH", f"/v1/users/{bob.name}", {"role": "admin"}))
+    assert list(ada.get(whois)["devices"]) == list(bob.get(whois)["devices"]) == ["PHONE"]
+    assert ada.get(f"{CLIENT}/account/3pid") == {"threepids": []}
+
+
+def test_an_invite_link_opens_a_closed_sign_up_and_only_a_session_in_use_lasts(tmp_path):
+    page = "https://example.org/help"
+    with own_node(tmp_path, "--sign-up", "closed", "--session-ttl", "5s", "--support-page", page) as root:
+        enable_matrix(root)
+        nobody = User("nobody", None, OWN_URL)
+        assert nobody.get("/.well-known/matrix/support") == {"support_page": page}
+        check_registration(root, nobody)
+        check_expiry(Device("ada", None, OWN_URL, None))
+
+
+def check_registration(root, nobody):
+    def register(**auth):
+        body = {"username": "ada", "password": PASSWORD, "auth": auth, "inhibit_login": True}
+        return nobody.request("POST", f"{CLIENT}/register", body)
+
+    def is_valid(token):
+        return nobody.get(f"{CLIENT_V1}/register/{TOKEN_STAGE}/validity", token=token)["valid"]
+
+    assert error_of(register()) == FORBIDDEN
+    token = ok(root.request("POST", "/v1/invite-links", {"uses_max": 1}))["token"]
+    assert register(type="m.login.dummy").json()["flows"] == [{"stages": [TOKEN_STAGE]}]
+    assert error_of(register(type=TOKEN_STAGE, token="wrong")) == (401, "M_FORBIDDEN")
+    assert all(map(is_valid, (token, token[4:], f"{OWN_URL}/#invite={token}")))
+    ok(register(type=TOKEN_STAGE, token=token))
+    assert not is_valid(token)
+
+
+def check_expiry(ada):
+    watcher = ada.another("WATCHER", ttl_ms=600_000)
+    room, script, pair = watcher.matrix.create_room(), ada.sign_in(device_id="OLDER"), ok(ada.login(refresh_token=True))
+    phone = holder(ada, pair)
+    with phone.stream(f"{room.v1}/stream") as events:
+        # The stream ends when the access token expires.
+        list(events)
+    ok(script.matrix.send(room, "Up"))
+    assert (phone.status(), phone.request("GET", "/v1/me").status_code) == ("soft logout", 401)
+    ok(refresh(pair, OWN_URL))
+
+    def is_renewed():
+        left_ms = {session["device"]: session["expires_in_ms"] for session in watcher.get("/v1/sessions")["sessions"]}
+        return left_ms["Matrix OLDER"] > left_ms.get(f"Matrix {phone.device_id}", 0)
+
+    until(is_renewed)
