@@ -374,6 +374,8 @@ def read(user, message):
         user.get(f"{room.matrix}/{path}")
     user.events(room)
     user.get(f"{room.matrix}/initialSync")
+    user.get(f"{CLIENT}/events/{message.event_id}")
+    user.get(f"{CLIENT_V1}/rooms/{room.id}/timestamp_to_event", ts=0, dir="f")
     call(user, "POST", f"{room.matrix}/report/{message.event_id}", {"reason": "spam"})
     until(lambda: user.get("/v1/search", q="Sencha")["complete"])
     criteria = {"room_events": {"search_term": "Sencha", "event_context": {"include_profile": True}}}

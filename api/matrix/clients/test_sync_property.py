@@ -58,7 +58,9 @@ class Client:
         assert {self.rooms[room_id].name for room_id in self.invited} == {entry["room"] for entry in invitations}
         for room in joined:
             state, timeline = self.state[room.id], self.timeline[room.id]
-            assert ids(timeline) == ids(user.events(room))
+            # Only a sync has the state events from between two stays.
+            paged = ids(user.events(room))
+            assert ids(event for event in timeline if "state_key" not in event or event["event_id"] in paged) == paged
             assert sorted(ids(state.values())) == sorted(ids(user.get(f"{room.matrix}/state")))
             assert roles(state) == user.roles(room)
             assert state["m.room.name", ""]["content"]["name"] == user.get(room.v1)["title"]

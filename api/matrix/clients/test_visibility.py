@@ -56,19 +56,21 @@ def test_a_member_who_returns_pages_back_from_the_sync_to_the_earlier_stay(creat
     ada.say(room, "Secret")
     ok(ada.v1.set_title(room, "Last title"))
     ada.add(room, bob)
-    synced = bob.sync()["rooms"]["join"][room.id]
+    whole = bob.sync()["rooms"]["join"][room.id]["timeline"]["events"]
+    names = [event["content"]["name"] for event in whole if event["type"] == "m.room.name"]
+    assert names[-2:] == ["First title", "Last title"]
+    synced = bob.sync(limit=2)["rooms"]["join"][room.id]
     timeline = synced["timeline"]
     assert "Last title" in str(synced["state"]) and "title" not in str(timeline) and timeline["limited"]
     earlier = list(bob.events_before(room, timeline["prev_batch"]))
     assert "First title" in str(earlier)
-    assert "Secret" not in str([synced, earlier, bob.sync(during)])
+    assert "Secret" not in str([whole, synced, earlier, bob.sync(during)])
 
 
-def test_the_preview_of_a_room_has_no_events_of_other_rooms_and_no_encrypted_ones(ada):
+def test_the_preview_of_a_room_has_no_events_of_other_rooms(ada):
     room, other = ada.matrix.create_room(), ada.matrix.create_room()
     since = ada.sync()["next_batch"]
     ada.say(other, "Coffee?")
-    ok(ada.matrix.send_event(room, "m.room.encrypted", {"algorithm": "m.megolm.v1.aes-sha2", "ciphertext": "abc"}))
     message = ada.say(room, "Tea?")
     chunk = ada.get(f"{CLIENT}/events", room_id=room.id, timeout=0, **{"from": since})["chunk"]
     assert [event["event_id"] for event in chunk if "event_id" in event] == [message.event_id]

@@ -51,6 +51,7 @@ class Readers:
             "GET /v1/files/{file}": [{}, SIZE],
             f"GET {CLIENT_V1}/media/thumbnail/{{server}}/{{file}}": [SIZE],
             f"GET {CLIENT}/sync": [{"filter": FILTER}, {"filter": FILTER, "since": since}],
+            f"GET {CLIENT_V1}/rooms/{{room}}/timestamp_to_event": [{"ts": 0}],
             f"GET {CLIENT}/events": [{"from": since, "timeout": 0}],
             f"GET {CLIENT}/rooms/{{room}}/messages": [{"dir": "b", "limit": 500}],
         }
