@@ -214,7 +214,7 @@ impl AccountSettings {
             options.public_url = Some(parse_origin("public-url", text)?);
         }
         if let Some(text) = &self.support_page {
-            let page = Url::parse(text)
+            let page = reqwest::Url::parse(text)
                 .ok()
                 .filter(|url| matches!(url.scheme(), "http" | "https"));
             let invalid = || InvalidConfig("support-page: expected a URL such as https://example.org/help".to_owned());
