@@ -123,7 +123,7 @@ impl PlainEvent {
 
 impl ClientEvent {
     /// Converts an event without looking up what refers to it.
-    pub(crate) fn bare(event: Event, room_id: Option<&str>) -> Result<Self, Fatal> {
+    fn bare(event: Event, room_id: Option<&str>) -> Result<Self, Fatal> {
         let content = with_html(&event)
             .or_else(|| with_target(&event))
             .unwrap_or(event.content);
@@ -150,9 +150,9 @@ impl ClientEvent {
     }
 
     /// Converts the reader's own member event, in a room of which they may read nothing else.
-    pub(crate) fn own_member(event: Event) -> Result<Self, Fatal> {
+    pub(crate) fn own_member(event: Event, room_id: Option<&str>) -> Result<Self, Fatal> {
         let membership = text_of(&event, "membership");
-        Ok(Self::bare(event, None)?.with_membership(membership))
+        Ok(Self::bare(event, room_id)?.with_membership(membership))
     }
 
     fn with_membership(mut self, membership: Option<String>) -> Self {

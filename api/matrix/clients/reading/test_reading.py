@@ -61,7 +61,7 @@ def test_a_time_finds_the_nearest_readable_event(ada, bob):
     send_at(20, 40, 10)
     assert bob.request("GET", path, ts=0).status_code == 403
     ada.add(room, bob)
-    send_at(30, 50, 15, 50, 45)
+    send_at(30, 50, 15, 45, 55, 55)
     ada.say(room, "new")
     times = {event["origin_server_ts"] + offset for event in ada.events(room) for offset in (0, 1)}
     for user in (ada, bob):

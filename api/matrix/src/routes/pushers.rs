@@ -119,7 +119,7 @@ pub(super) async fn notifications(call: &Call<'_>) -> Reply {
                         actions,
                         false,
                         event.at_ms,
-                        ClientEvent::bare(event, Some(&room_id))?,
+                        ClientEvent::own_member(event, Some(&room_id))?,
                     );
                 }
             } else if let Some(room) = state.find_room(id)? {

@@ -127,7 +127,7 @@ impl RoomReader<'_> {
             } else {
                 &mut section.state.events
             };
-            list.push(ClientEvent::own_member(event)?);
+            list.push(ClientEvent::own_member(event, None)?);
             section.timeline.prev_batch.get_or_insert(PageToken(self.own.event));
         }
         Ok(section)

@@ -35,7 +35,7 @@ pub(super) struct Room {
 impl Room {
     /// Tells the client that the user is no longer in a room.
     pub(super) fn left(state: &Snapshot<'_>, room: RoomId, own: &OwnMembership) -> Result<Self, Fatal> {
-        let event = || ClientEvent::own_member(state.own_member_event(room, own)?);
+        let event = || ClientEvent::own_member(state.own_member_event(room, own)?, None);
         Ok(Self {
             timeline: vec![event()?],
             required_state: vec![event()?],
