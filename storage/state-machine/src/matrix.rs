@@ -29,11 +29,13 @@ pub(crate) mod rows;
 pub(crate) mod send;
 mod timeline;
 pub(crate) mod undo;
-mod uploads;
+pub(crate) mod uploads;
 pub(crate) mod users;
 pub(crate) mod visibility;
 
 pub use self::account_data::{ForgetRoom, PutAccountData};
+#[doc(hidden)]
+pub use self::app_services::bridges::{BRIDGES, BridgeOptions, PublishBridgedRoom, PutBridge};
 #[doc(hidden)]
 pub use self::app_services::sessions::OpenServiceSession;
 pub use self::app_services::{
@@ -72,6 +74,12 @@ pub use self::rows::{Membership, Receipt};
 pub use self::send::SendEvent;
 pub(crate) use self::timeline::former::{FormerStateRow, continue_erasing_former};
 pub use self::uploads::KeepUpload;
+#[doc(hidden)]
+pub use self::uploads::{
+    MEDIA,
+    avatars::SetAvatarUri,
+    reservations::{FinishUpload, RESERVATION_TTL_MS, ReserveUpload},
+};
 #[doc(hidden)]
 pub use self::visibility::{Protection, protection_of};
 pub use crate::access::event_ids as ids;

@@ -583,6 +583,7 @@ pub(super) fn update_keeping<V: View>(
         Patch::Set(value) => row.display_name = value,
     }
     patch(&mut row.email, email);
+    let had_uri = avatar != Patch::Keep && remove_avatar_uri(context, id)?;
     patch(&mut row.avatar.0, avatar);
     // Removing the password always ends the user's sessions, even those of a user who never had a password.
     let locked_out = version >= ROLES_AND_RENAMES && password_hash == Patch::Remove;
@@ -629,7 +630,7 @@ pub(super) fn update_keeping<V: View>(
     if profile != before {
         quota::charge_messages(context, 1, 0)?;
     }
-    if row != before {
+    if had_uri || row != before {
         row.rev = context.rev;
         if row.name != before.name || row.role != before.role || row.is_guest != before.is_guest {
             put_name(context, id, &row);
@@ -638,7 +639,7 @@ pub(super) fn update_keeping<V: View>(
         context.touch(Touched::User { user: id });
     }
     addresses::follow(context, id, &before, &row)?;
-    if (&row.name, &row.display_name, &row.avatar) != (&before.name, &before.display_name, &before.avatar) {
+    if had_uri || (&row.name, &row.display_name, &row.avatar) != (&before.name, &before.display_name, &before.avatar) {
         context.announce(Change::ProfileChanged(id))?;
     }
     if locked_out || row.password_hash != before.password_hash {
@@ -654,6 +655,16 @@ pub(super) fn update_keeping<V: View>(
         context.submit(PendingChange::Arrived(id))?;
     }
     Ok(Applied::new(row.entity(id)))
+}
+
+/// Removes an avatar that only Matrix clients see. Returns whether the user had one.
+fn remove_avatar_uri<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<bool, Fatal> {
+    let mut media = context.read().row(at::UserMedia { user })?.unwrap_or_default();
+    let had_uri = media.avatar.take().is_some();
+    if had_uri {
+        context.put(at::UserMedia { user }, &media);
+    }
+    Ok(had_uri)
 }
 
 /// Refuses a user who owns or moderates a room, direct rooms aside.

@@ -94,9 +94,10 @@ use crate::lists::timers::Tick;
 use crate::lists::upgrades::RaiseVersion;
 use crate::matrix::{
     AddServiceUser, AddSignatures, AdvanceAppService, Approve, ClaimKeys, ClaimedKeys, CreateMatrixRoom, EditDevices,
-    EditKeyBackup, EditPushRule, EditPusher, EnableMatrix, ForgetRoom, KeepUpload, KeyBackupState, NoteSync,
-    OpenServiceSession, PublishRoom, PutAccountData, PutAlias, PutAppService, PutReadMarkers, PutSigningKeys,
-    RedeemCode, SendEvent, SendToDevices, SentToDevices, UpgradeRoom, UploadKeys,
+    EditKeyBackup, EditPushRule, EditPusher, EnableMatrix, FinishUpload, ForgetRoom, KeepUpload, KeyBackupState,
+    NoteSync, OpenServiceSession, PublishBridgedRoom, PublishRoom, PutAccountData, PutAlias, PutAppService, PutBridge,
+    PutReadMarkers, PutSigningKeys, RedeemCode, ReserveUpload, SendEvent, SendToDevices, SentToDevices, SetAvatarUri,
+    UpgradeRoom, UploadKeys,
 };
 use crate::moderation::bans::BanUser;
 use crate::moderation::bulk_redactions::{AdvanceRedactions, RedactAllOf};
@@ -478,6 +479,16 @@ commands! {
     Approve -> Changed, once;
     #[doc(hidden)]
     RedeemCode -> SessionCreated, once;
+    #[doc(hidden)]
+    ReserveUpload -> Changed, keyed;
+    #[doc(hidden)]
+    FinishUpload -> Changed, keyed;
+    #[doc(hidden)]
+    SetAvatarUri -> Changed, keyed;
+    #[doc(hidden)]
+    PutBridge -> Changed, keyed;
+    #[doc(hidden)]
+    PublishBridgedRoom -> Changed, keyed;
 }
 
 impl Command {

@@ -102,6 +102,7 @@ use crate::feeds::changes::index::{KindBlockRow, KindIndexStartRow};
 use crate::feeds::changes::room_index::{IndexedRoomRow, RoomEntryRow};
 use crate::ids::{FencingToken, LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
 use crate::matrix::FormerStateRow;
+use crate::matrix::app_services::bridges::BridgeRow;
 use crate::matrix::app_services::sessions::{EndedServiceRow, ServiceSessionRow};
 use crate::matrix::app_services::{AppServicesRow, ServiceProgress as ServiceProgressRow};
 use crate::matrix::devices::cross_signing::{SigningKeys as SigningKeysRow, UserSignatureRow};
@@ -114,6 +115,8 @@ use crate::matrix::devices::{DeviceRow, DeviceTokenRow};
 use crate::matrix::earlier_stays::StaysBackfillRow;
 use crate::matrix::pushers::{PusherUsersRow, PushersRow};
 use crate::matrix::rows::*;
+use crate::matrix::uploads::UserMediaRow;
+use crate::matrix::uploads::reservations::ReservationRow;
 use crate::moderation::bulk_redactions::{PendingPurgeRow, PurgeRow};
 use crate::moderation::reports::{ReportRow, ReportedRow, RoomReportRow};
 use crate::moderation::retention::HourRow;
@@ -525,6 +528,15 @@ keys! {
     /// Exists while links get previews.
     #[doc(hidden)]
     PreviewsOn {} = 0xcc, PreviewsOnRow = 15, Nothing;
+    /// The id of a Matrix upload whose bytes have not arrived yet.
+    #[doc(hidden)]
+    Reservation { file: FileId } = 0xcd, ReservationRow = 15, Nothing;
+    /// A user's Matrix media that are no files here.
+    #[doc(hidden)]
+    UserMedia { user: UserId } = 0xce, UserMediaRow = 15, User;
+    /// The options and the directories of an application service.
+    #[doc(hidden)]
+    Bridge<'a> { id: &'a str } = 0xcf, BridgeRow = 15, Nothing;
 
     /// The reactions to a message, each with its count.
     Reactions { room: RoomId, seq: Seq } = 0x34, ReactionsRow = 42, Message, content;

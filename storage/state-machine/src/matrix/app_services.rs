@@ -2,10 +2,12 @@
 //!
 //! The nodes match a service's regular expressions. The rules only keep the plain prefixes of its exclusive ids free.
 
+pub(crate) mod bridges;
 pub(crate) mod sessions;
 
 use std::fmt;
 
+use self::bridges::BridgeOptions;
 use super::{content, run_native, users};
 use crate::access::event_ids::{EventId, Point};
 use crate::access::room_state;
@@ -194,6 +196,16 @@ impl Rules for PutAppService {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        self.apply_with(context, BridgeOptions::default())
+    }
+}
+
+impl PutAppService {
+    fn apply_with<V: View>(
+        self,
+        context: &mut Context<'_, V>,
+        options: BridgeOptions,
+    ) -> Result<Applied<Changed>, Stop> {
         MatrixRefusal::OnlyAdmins.unless(context.caller.is_admin())?;
         let (read, id) = (context.read(), self.id.as_str());
         let mut services = read.row(at::AppServices {})?.unwrap_or_default();
@@ -214,6 +226,7 @@ impl Rules for PutAppService {
                 let now = EventCursor::after(context.system.revision);
                 store_progress(context, id, EventRange::new(now, now));
             }
+            bridges::store(context, id, Some(options))?;
             services.0.push(AppService {
                 id: id.to_owned(),
                 registration,
@@ -222,6 +235,7 @@ impl Rules for PutAppService {
             });
         } else {
             context.delete(at::ServiceProgress { id });
+            bridges::store(context, id, None)?;
         }
         if let Some(token) = old_token.filter(|old| services.0.iter().all(|it| it.registration.as_token != *old)) {
             sessions::end(context, token, context.rev)?;

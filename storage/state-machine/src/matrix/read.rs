@@ -2,12 +2,15 @@
 //! [`ReadMatrix`], which passes a [`Snapshot`] to a function. Every method of the snapshot checks the caller's rights.
 
 mod activity;
+mod bridges;
 mod changes;
+mod contacts;
 mod device_lists;
 mod devices;
 mod events;
 pub(super) mod export;
 mod invitations;
+mod media;
 mod memberships;
 mod notifying;
 mod preview;
@@ -228,6 +231,15 @@ impl Snapshot<'_> {
         match directory::resolve(&self.read, alias)? {
             Some(room) if enforce::may_find_room(&self.read, &self.who, room, true)? => Ok(room),
             _ => Err(MatrixRefusal::NoAlias.into()),
+        }
+    }
+
+    /// Returns the caller's rights. The node asks for a client without a token, and gets those of a new user.
+    #[doc(hidden)]
+    pub fn user_rights(&self) -> Result<crate::policy::Rights, Fatal> {
+        match self.who.is_root() {
+            true => crate::policy::rights_of(&self.read, crate::entity::UserRole::User, false),
+            false => Ok(self.who.rights),
         }
     }
 

@@ -1,6 +1,9 @@
 //! Uploads of Matrix clients. The server cannot see which files encrypted events name. So an upload stays, readable by
 //! every user who knows its random id, until its sender names it in a plain event or makes it an avatar.
 
+pub(crate) mod avatars;
+pub(crate) mod reservations;
+
 use std::collections::BTreeSet;
 
 use serde_json::Value;
@@ -18,6 +21,16 @@ use crate::engine::prelude::*;
 use crate::engine::version::{MATRIX, OWNERS};
 
 const SCHEME: &str = "mxc://";
+/// The cluster version that brings reserved uploads, and avatars that are no files here.
+pub const MEDIA: u32 = 6;
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub(crate) struct UserMediaRow {
+    /// The URI of an avatar that is no file here.
+    pub(crate) avatar: Option<String>,
+    /// The ids that the user has reserved. Some may have ended.
+    reserved: Vec<FileId>,
+}
 
 /// Keeps a file that the caller has just uploaded, although nothing refers to it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -80,7 +93,9 @@ pub(super) fn attach<V: View>(context: &mut Context<'_, V>, room: RoomId, point:
         }
         (event.message().unwrap_or_default(), event.sender, named)
     };
-    files::events::attach(context, at::EventFiles { room, seq, point }, sender, named)
+    let event = at::EventFiles { room, seq, point };
+    reservations::note_event(context, event, sender, &named)?;
+    files::events::attach(context, event, sender, named)
 }
 
 /// Counts the references of an item of account data whose content has changed.

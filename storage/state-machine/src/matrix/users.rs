@@ -95,7 +95,7 @@ pub(super) fn find_named<V: View + ?Sized>(read: &Reader<'_, V>, id: &str) -> Re
     Ok(read.row(at::User { user })?.map(|row| (user, row.name)))
 }
 
-/// Returns the user's `displayname` and `avatar_url`. Matrix clients cannot show an avatar that is not an upload.
+/// Returns the user's `displayname` and `avatar_url`. Matrix clients cannot show an avatar that is a web address.
 pub(super) fn profile<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Value, Fatal> {
     let Some(row) = read.row(at::User { user })? else {
         return Ok(json!({}));
@@ -103,6 +103,10 @@ pub(super) fn profile<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> R
     let mut profile = json!({ "displayname": row.display_name });
     if let Some(Ok(file)) = row.avatar.0.as_deref().map(str::parse) {
         profile["avatar_url"] = media_uri(file, &room_state::server_name(read)?).into();
+    } else if !row.is_deleting.0
+        && let Some(uri) = read.row(at::UserMedia { user })?.and_then(|media| media.avatar)
+    {
+        profile["avatar_url"] = uri.into();
     }
     Ok(profile)
 }

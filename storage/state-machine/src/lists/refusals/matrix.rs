@@ -69,6 +69,10 @@ pub enum MatrixRefusal {
     TooManyKnocks,
     #[doc(hidden)]
     TooManyBans,
+    #[doc(hidden)]
+    TooManyReservations,
+    #[doc(hidden)]
+    DirectoryFull,
 }
 
 impl MatrixRefusal {
@@ -103,12 +107,14 @@ impl MatrixRefusal {
             | Self::StillInRoom
             | Self::TooManyReactions
             | Self::TooManyAliases
+            | Self::DirectoryFull
             | Self::KeyOfOther
             | Self::TooManyKeys
             | Self::TooManySignatures
             | Self::NoMasterKey
             | Self::DefaultPushRule
             | Self::TooManyPushers => Code::Invalid,
+            Self::TooManyReservations => Code::RateLimited,
             Self::InvalidLevels => Code::BadRequest,
             Self::StateTooLarge | Self::AccountDataTooLarge | Self::TooManyCopies | Self::BackupTooLarge => {
                 Code::TooLarge
@@ -154,6 +160,8 @@ impl MatrixRefusal {
             Self::NoAlias => "there is no such alias on this server",
             Self::AliasOfOtherRoom => "an alias does not point to this room",
             Self::ReservedName => "names that begin with `matrix:` are reserved for the rooms of Matrix clients",
+            Self::TooManyReservations => "too many of your uploads are reserved and not finished",
+            Self::DirectoryFull => "the directories of this application service are full",
             Self::AliasTaken => "the alias is taken",
             Self::TooManyAliases => return format!("a room may have at most {ROOM_ALIASES_MAX} aliases"),
             Self::AccountDataTooLarge => {

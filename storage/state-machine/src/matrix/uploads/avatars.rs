@@ -1,0 +1,57 @@
+//! Avatars that are no files here, such as those of other servers. Only Matrix clients see them.
+
+use super::{MEDIA, SCHEME};
+use crate::chat::files;
+use crate::engine::prelude::*;
+use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::lists::refusals::restrictions::Restriction;
+use crate::matrix::content;
+use crate::policy::quota;
+
+/// Replaces the caller's avatar with an `mxc://` URI, which gives nobody access to a file.
+///
+/// ```script
+/// raise-version 6
+/// create-user alice
+/// matrix-enable x
+/// @alice SetAvatarUri https://a.example/cat
+/// @alice SetAvatarUri mxc://a.example/cat
+/// ---
+/// ```
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct SetAvatarUri {
+    pub uri: String,
+}
+
+impl Rules for SetAvatarUri {
+    const PROPERTIES: Properties = Properties::new(MEDIA, Guests::Allowed).long();
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        content::check_id("avatar_url", &self.uri)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        context.check_conditions(None)?;
+        let read = context.read();
+        let user = crate::matrix::caller(&read, &context.caller)?.id;
+        Restriction::Profile.unless(context.caller.rights.profile)?;
+        MatrixRefusal::InvalidValue.unless(self.uri.starts_with(SCHEME))?;
+        let mut account = read.require(at::User { user })?;
+        let mut media = read.row(at::UserMedia { user })?.unwrap_or_default();
+        if media.avatar.as_ref() != Some(&self.uri) {
+            quota::charge_messages(context, 1, 0)?;
+            files::change_avatar(context, account.avatar.0.take().as_deref(), None)?;
+            (media.avatar, account.rev) = (Some(self.uri), context.rev);
+            context.put(at::User { user }, &account);
+            context.put(at::UserMedia { user }, &media);
+            context.touch(Touched::User { user });
+            context.announce(Change::ProfileChanged(user))?;
+        }
+        Ok(Applied::new(Changed))
+    }
+}
