@@ -1,6 +1,7 @@
 //! Application services, such as bridges. A service acts for the users in its namespaces, is asked for unknown users and
 //! aliases there, and gets the events of its rooms through `transactions`.
 
+mod ephemeral;
 pub(crate) mod transactions;
 
 use std::sync::{Arc, Mutex};
@@ -101,7 +102,7 @@ impl AppServices {
         known.clone()
     }
 
-    async fn read(&self, service: &Service, level: Level) -> Result<Vec<Arc<AppService>>, Error> {
+    pub(crate) async fn read(&self, service: &Service, level: Level) -> Result<Vec<Arc<AppService>>, Error> {
         let (question, deadline) = (
             ListAppServices::default(),
             Instant::now() + service.limits.request_timeout,
@@ -152,8 +153,11 @@ impl Call<'_> {
         }
     }
 
-    /// Lets a service create a user or an alias of its namespaces that does not exist yet.
+    /// Lets a service create a user or an alias of its namespaces that does not exist yet. Only users can cause that.
     pub(crate) async fn ask_services_for(&self, id: &str) -> Result<(), Error> {
+        if self.lacks_token() {
+            return Ok(());
+        }
         let mut services = self.other_services().await?;
         services.retain(|it| it.stored.registration.url.is_some() && it.owns(id));
         let (Some(service), Some(local)) = (

@@ -17,6 +17,7 @@ use http::request::Parts;
 use quorate_service::Service;
 use quorate_service::admission::client_address;
 use quorate_service::admission::offload::Offload;
+use quorate_service::admission::rate_key::RateKey;
 use quorate_service::context::{Context, Request};
 use quorate_service::dispatch::{Committed, Consistency, WriteTerms};
 use quorate_service::error::{Error as ServiceError, Kind};
@@ -24,6 +25,7 @@ use quorate_service::replica::Level;
 use quorate_state_machine::engine::apply::Response as Done;
 use quorate_state_machine::engine::rejection::Stop;
 use quorate_state_machine::matrix::{EventId, Point, ReadMatrix, Snapshot, ids};
+use quorate_state_machine::policy::Rights;
 use quorate_state_machine::{Caller, Command, Conditions, Idempotency, RoomId, TypedCommand, TypedQuery};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -276,6 +278,39 @@ impl Call<'_> {
         read: impl Fn(&Snapshot<'_>) -> Result<T, Stop> + Send + Sync,
     ) -> Result<T, Error> {
         self.read_in(self.anonymous(), Level::Linearizable, false, &read).await
+    }
+
+    pub(crate) fn lacks_token(&self) -> bool {
+        self.caller.as_ref().is_err_and(|error| error.code == "M_MISSING_TOKEN")
+    }
+
+    /// Like [`Self::read`], but the node reads as root for a client without a token.
+    pub(crate) async fn read_public<T: Send>(
+        &self,
+        is_long: bool,
+        read: impl Fn(&Snapshot<'_>) -> Result<T, Stop> + Send + Sync,
+    ) -> Result<T, Error> {
+        let context = if self.lacks_token() {
+            let key = self.address().map_or(RateKey::Anonymous, RateKey::Address);
+            self.service.user_rate.check(Some(&key))?;
+            self.anonymous()
+        } else {
+            self.context()?
+        };
+        self.read_in(context, Level::Linearizable, is_long, &read).await
+    }
+
+    /// Asks for a token, unless anybody could sign up and would then have the right.
+    pub(crate) async fn require_token_unless(&self, has_right: fn(Rights) -> bool) -> Result<(), Error> {
+        let could_sign_up = self.lacks_token() && self.service.accounts.sign_up_open;
+        if could_sign_up
+            && self
+                .read_public(false, |state| Ok(has_right(state.user_rights()?)))
+                .await?
+        {
+            return Ok(());
+        }
+        self.context().map(drop)
     }
 
     /// Keeps the result outside the query, so that [`Self::query`] is compiled once for all of these reads.

@@ -206,6 +206,10 @@ impl ClientEvent {
             .map(|event| Self::new(room, event, room_id))
             .collect()
     }
+
+    pub(crate) fn is_about_member(&self) -> bool {
+        self.kind == quorate_state_machine::matrix::kinds::MEMBER
+    }
 }
 
 /// Returns the content of a Markdown message or its edit with HTML added, because clients do not read Markdown.

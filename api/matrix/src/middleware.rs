@@ -28,6 +28,7 @@ use crate::app_services::AppService;
 use crate::call::{Call, Reply};
 use crate::error::{Error, UNKNOWN_TOKEN};
 use crate::filter::EVENTS_MAX;
+use crate::routes::media::reservations;
 use crate::size;
 
 /// The maximum size of a JSON body. An event is smaller, but account data and a new room may need this much.
@@ -127,7 +128,7 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
     let (caller, app_service) = identify(app, server_name, token, &query, Level::Local).await?;
     let noted = token.and_then(token::Noted::of);
     let claimed = || caller.as_ref().ok().cloned();
-    // Sign-ins have their own limit, and the other requests without a token read nothing.
+    // Sign-ins and reads without a token are limited by their address.
     let is_limited = app_service
         .as_ref()
         .map_or(token.is_some(), |it| it.stored.registration.is_rate_limited);
@@ -185,6 +186,19 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
             call.events_max = events_max;
             answered = offload::run(pin!((endpoint.handler)(&call)), &call.offload, None).await;
         }
+    }
+    if answered
+        .as_ref()
+        .is_err_and(|error| error.code == reservations::NOT_YET_UPLOADED)
+    {
+        // A download that waits for its upload must not hold up other reads.
+        drop(permit);
+        ReservedConnection::refuse(&call.parts)?;
+        let _waiting = service.acquire_permit(Class::Wait, claimed).await?;
+        answered = match Box::pin(reservations::wait(&call)).await {
+            Ok(()) => offload::run(pin!((endpoint.handler)(&call)), &call.offload, None).await,
+            Err(error) => Err(error),
+        };
     }
     if let Some(rest) = call.take_upload() {
         *body = rest;

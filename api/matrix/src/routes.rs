@@ -9,7 +9,7 @@ mod ephemeral;
 mod history;
 mod key_backup;
 mod keys;
-mod media;
+pub(crate) mod media;
 mod members;
 mod passwords;
 mod profiles;
@@ -44,6 +44,7 @@ const CLIENT: &[&str] = &["/_matrix/client/v3", "/_matrix/client/r0"];
 const CLIENT_V1: &[&str] = &["/_matrix/client/v1"];
 const UNSTABLE: &[&str] = &["/_matrix/client/unstable"];
 const OAUTH: &[&str] = &["/_matrix/oauth"];
+const MEDIA_V1: &[&str] = &["/_matrix/media/v1"];
 const MEDIA: &[&str] = &["/_matrix/client/v1/media", "/_matrix/media/v3", "/_matrix/media/r0"];
 
 /// Lists endpoints, each as its prefixes, method, paths, class of concurrency and handler. A limit for the body may
@@ -70,7 +71,6 @@ pub fn router(service: Arc<Service>) -> Router {
         ROOT GET "/_matrix/client/versions" Read server::versions;
         CLIENT GET "/capabilities" Read server::capabilities;
         CLIENT GET "/voip/turnServer" Read server::turn_server;
-        CLIENT GET "/thirdparty/protocols" Read server::protocols;
         CLIENT POST "/user/{user}/filter" Read server::create_filter;
         CLIENT GET "/user/{user}/filter/{filter}" Read server::get_filter;
 
@@ -103,6 +103,11 @@ pub fn router(service: Arc<Service>) -> Router {
         CLIENT GET "/auth/m.login.sso/done" Read sso::ask_confirmation;
         CLIENT POST "/auth/m.login.sso/done" Write sso::confirm;
         CLIENT_V1 POST "/appservice/{service}/ping" Wait app_services::ping;
+        CLIENT GET "/thirdparty/protocols" | "/thirdparty/protocol/{protocol}" Wait app_services::networks::protocols;
+        CLIENT GET "/thirdparty/user" | "/thirdparty/user/{protocol}" Wait app_services::networks::users;
+        CLIENT GET "/thirdparty/location" | "/thirdparty/location/{protocol}" Wait app_services::networks::locations;
+        CLIENT PUT "/directory/list/appservice/{network}/{room}" Write app_services::networks::publish;
+        CLIENT DELETE "/directory/list/appservice/{network}/{room}" Write app_services::networks::publish;
 
         CLIENT_V1 GET "/auth_metadata" Read oauth::metadata;
         UNSTABLE GET "/org.matrix.msc2965/auth_metadata" Read oauth::metadata;
@@ -217,6 +222,9 @@ pub fn router(service: Arc<Service>) -> Router {
 
         MEDIA GET "/config" Read media::config;
         MEDIA POST "/upload" Upload media::upload;
+        MEDIA_V1 POST "/create" Write media::reservations::create;
+        MEDIA PUT "/upload/{server}/{file}" Upload media::reservations::put;
+        MEDIA GET "/preview_url" Wait media::previews::get;
         MEDIA GET "/download/{server}/{file}" | "/download/{server}/{file}/{name}" Read media::download;
         MEDIA GET "/thumbnail/{server}/{file}" Read media::thumbnail;
     };

@@ -13,7 +13,7 @@ mod preview;
 mod response;
 mod room;
 pub(crate) mod sliding;
-mod typing;
+pub(crate) mod typing;
 
 use serde::Serialize;
 
@@ -105,7 +105,10 @@ async fn wait(
             server_name: call.server_name,
             since: since.as_ref().map(|token| token.revision),
             received: since.as_ref().map(SyncToken::received).unwrap_or_default(),
-            presence: (mark, presence::due_at_s(call.service, mark)),
+            presence: (
+                mark,
+                presence::due_at_s(call.service, mark, false).filter(|_| filter.presence.wants_type("m.presence")),
+            ),
             is_restored: poll.is_restored,
             changes: &changes,
             filter,

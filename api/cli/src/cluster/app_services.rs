@@ -45,6 +45,10 @@ struct Registration {
     sender_localpart: String,
     namespaces: Option<Namespaces>,
     rate_limited: Option<bool>,
+    receive_ephemeral: Option<bool>,
+    #[serde(rename = "de.sorunome.msc2409.push_ephemeral")]
+    push_ephemeral: Option<bool>,
+    protocols: Option<Vec<String>>,
 }
 
 #[derive(Default, Deserialize)]
@@ -101,6 +105,10 @@ fn convert(file: Registration) -> (String, wire::NewAppService) {
     service.namespaces.users = convert(namespaces.users);
     service.namespaces.aliases = convert(namespaces.aliases);
     service.namespaces.rooms = convert(namespaces.rooms);
+    service.receive_ephemeral = [file.receive_ephemeral, file.push_ephemeral]
+        .contains(&Some(true))
+        .then_some(true);
+    service.protocols = file.protocols.unwrap_or_default();
     (file.id, service)
 }
 

@@ -59,6 +59,14 @@ pub struct NewAppService {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool")]
     pub rate_limited: Option<bool>,
+    /// Whether the service gets receipts, typing and presence. It is ignored below cluster version 6.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "bool")]
+    pub receive_ephemeral: Option<bool>,
+    /// The protocols about which clients can ask the service. They are ignored below cluster version 6.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub protocols: Vec<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -3,7 +3,7 @@
 //! The leader stores a transaction's range before it sends the events, and the range is the transaction's id. So after a
 //! failure or a failover, the service gets the same events under the same id, and can ignore them.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -13,12 +13,14 @@ use quorate_service::push::{PushError, propose, query_at_least};
 use quorate_service::replica::Level;
 use quorate_state_machine::engine::rejection::Stop;
 use quorate_state_machine::matrix::{
-    Activity, AdvanceAppService, Event, EventCursor, EventRange, ListAppServices, Point, RoomView, Snapshot, ids,
+    AdvanceAppService, Event, EventCursor, EventRange, ListAppServices, Point, RoomView, Snapshot, ids,
 };
-use quorate_state_machine::{Revision, RoomId, Topic};
+use quorate_state_machine::{Revision, RoomId, Topic, UserId};
+use serde_json::json;
 use tokio::time::{sleep, timeout};
 
 use super::AppService;
+use super::ephemeral::Ephemeral;
 use crate::events::ClientEvent;
 use crate::leader::{Leader, RETRY_PAUSE};
 
@@ -29,6 +31,8 @@ const BYTES_MAX: usize = 512 << 10;
 const PAUSE_MAX: Duration = Duration::from_secs(15);
 /// How often the range is stored while the service gets no events.
 const IDLE_STORE_INTERVAL: Duration = Duration::from_secs(10);
+/// How often typing and presence are collected for a service that wants them.
+const EPHEMERAL_INTERVAL: Duration = Duration::from_millis(200);
 /// How often the log repeats that the service fails.
 const WARN_INTERVAL: Duration = Duration::from_secs(600);
 /// If more rooms than this are remembered, all are forgotten.
@@ -59,6 +63,9 @@ struct Sender {
     /// time, so nothing waits for the lock.
     has_member: Mutex<HashMap<RoomId, bool>>,
     pause: Duration,
+    ephemeral: Option<Ephemeral>,
+    /// The paths and bodies of the ephemeral transactions of one query. The next query waits until they are sent.
+    unsent: VecDeque<(String, Vec<u8>)>,
 }
 
 /// Runs until it is aborted.
@@ -69,6 +76,8 @@ pub(crate) async fn run(leader: Arc<Leader>, service: Arc<AppService>) {
         service,
         has_member: Mutex::default(),
         pause: RETRY_PAUSE,
+        ephemeral: None,
+        unsent: VecDeque::new(),
     };
     loop {
         match sender.follow().await {
@@ -100,6 +109,14 @@ impl Sender {
         };
         let (mut stored, mut stored_at) = (progress.range, Instant::now());
         let (mut after, mut events) = (stored.after, Vec::new());
+        let options = self
+            .leader
+            .read(Level::Local, |state| Ok(state.bridge_options(&id)?))
+            .await?;
+        if options.wants_ephemeral && self.ephemeral.is_none() {
+            self.ephemeral = Some(Ephemeral::new(&self.leader.service, after.rev));
+        }
+        self.send_unsent().await?;
         while after < stored.through {
             let page = self.read(after, stored.through).await?;
             events.extend(page.events);
@@ -110,6 +127,8 @@ impl Sender {
         let mut journal = replica.watch(Topic::Journal);
         loop {
             journal.mark_unchanged();
+            // This comes first, so that the journal has the join of a user who types.
+            self.ephemeral.iter_mut().for_each(Ephemeral::collect);
             let Page { events, end, .. } = self.read(after, EventCursor::after(Revision(u64::MAX))).await?;
             let next = EventRange::new(if events.is_empty() { end } else { after }, end);
             let is_old = stored.through < end && stored_at.elapsed() >= IDLE_STORE_INTERVAL;
@@ -118,10 +137,51 @@ impl Sender {
                 (stored, stored_at) = (next, Instant::now());
             }
             self.send(next, events).await?;
+            if end == EventCursor::after(end.rev) {
+                self.read_ephemeral(end.rev).await?;
+                self.send_unsent().await?;
+            }
             if std::mem::replace(&mut after, end) == end {
-                let _ = timeout(IDLE_STORE_INTERVAL, journal.changed()).await;
+                let wait = if options.wants_ephemeral {
+                    EPHEMERAL_INTERVAL
+                } else {
+                    IDLE_STORE_INTERVAL
+                };
+                let _ = timeout(wait, journal.changed()).await;
             }
         }
+    }
+
+    /// Reads no further than the events that were sent, so that a receipt follows its event.
+    async fn read_ephemeral(&mut self, through: Revision) -> Result<(), PushError> {
+        let Some(ephemeral) = self.ephemeral.as_ref().filter(|it| it.is_due(through)) else {
+            return Ok(());
+        };
+        let read = self.leader.read(Level::Local, |state| {
+            let mut has_member = self.has_member.lock().expect("nothing panics while it holds the lock");
+            let mut wants = |room: RoomId| -> Result<bool, Stop> {
+                Ok(self
+                    .interest(state, Revision(through.0 + 1), room, &[], &mut has_member)?
+                    .is_some())
+            };
+            ephemeral.read(state, (&*self.leader, &*self.service), through, &mut wants)
+        });
+        let (events, end) = read.await?;
+        self.ephemeral.iter_mut().for_each(|it| it.advance(end));
+        for part in events.chunks(EVENTS_MAX) {
+            let body = json!({ "events": [], "ephemeral": part, "de.sorunome.msc2409.ephemeral": part });
+            let path = format!("transactions/e{:032x}", rand::random::<u128>());
+            self.unsent.push_back((path, body.to_string().into_bytes()));
+        }
+        Ok(())
+    }
+
+    async fn send_unsent(&mut self) -> Result<(), Failure> {
+        while let Some((path, body)) = self.unsent.front().cloned() {
+            self.put(&path, body).await?;
+            self.unsent.pop_front();
+        }
+        Ok(())
     }
 
     async fn send(&mut self, range: EventRange, events: Vec<String>) -> Result<(), Failure> {
@@ -135,7 +195,11 @@ impl Sender {
             false => format!("transactions/{room}-{point}"),
         };
         let body = format!("{{\"events\":[{}]}}", events.join(",")).into_bytes();
-        match self.service.call(&self.leader.service, Method::PUT, &path, body).await {
+        self.put(&path, body).await
+    }
+
+    async fn put(&mut self, path: &str, body: Vec<u8>) -> Result<(), Failure> {
+        match self.service.call(&self.leader.service, Method::PUT, path, body).await {
             Ok((status, _)) if status.is_success() => self.pause = RETRY_PAUSE,
             Ok((status, _)) => return Err(Failure::Service(format!("it answers {status}"))),
             Err(error) => return Err(Failure::Service(error.to_string())),
@@ -169,7 +233,8 @@ impl Sender {
             has_member.clear();
         }
         for item in activity.items.iter().take_while(|item| item.rev <= through.rev) {
-            let Some((room, wants_all)) = self.interest(state, item, &mut has_member)? else {
+            let Some((room, wants_all)) = self.interest(state, item.rev, item.room, &item.members, &mut has_member)?
+            else {
                 continue;
             };
             let is_wanted = |event: &Event| {
@@ -205,28 +270,28 @@ impl Sender {
     fn interest<'a>(
         &self,
         state: &'a Snapshot<'a>,
-        Activity {
-            rev, room: id, members, ..
-        }: &Activity,
+        rev: Revision,
+        id: RoomId,
+        members: &[UserId],
         has_member: &mut HashMap<RoomId, bool>,
     ) -> Result<Option<(RoomView<'a>, bool)>, Stop> {
-        let Some(room) = state.any_room(*id)? else {
+        let Some(room) = state.any_room(id)? else {
             return Ok(None);
         };
         let (owns, mut concerns_own) = (|id: &str| self.service.owns(id), false);
         for user in members {
             concerns_own |= owns(&state.user_id(*user)?);
         }
-        let before = match has_member.get(id) {
+        let before = match has_member.get(&id) {
             Some(known) => *known,
-            None => room.has_member(Point::before(*rev), &owns)?,
+            None => room.has_member(Point::before(rev), &owns)?,
         };
         let after = if concerns_own {
-            room.has_member(Point::after(*rev), &owns)?
+            room.has_member(Point::after(rev), &owns)?
         } else {
             before
         };
-        has_member.insert(*id, after);
+        has_member.insert(id, after);
         let has_aliases = self
             .service
             .stored
@@ -236,7 +301,7 @@ impl Sender {
             .any(|it| it.sigil == '#');
         let owns_alias = |alias: &String| owns(&format!("#{alias}:{}", self.leader.server_name));
         let wants_all =
-            before || after || owns(&self.room_id(*id)) || (has_aliases && room.aliases()?.iter().any(owns_alias));
+            before || after || owns(&self.room_id(id)) || (has_aliases && room.aliases()?.iter().any(owns_alias));
         Ok((wants_all || concerns_own).then_some((room, wants_all)))
     }
 }

@@ -1,5 +1,7 @@
 //! What only an application service does: registering its users, signing in as them, and testing its connection.
 
+pub(super) mod networks;
+
 use std::time::Instant;
 
 use http::{Method, StatusCode};

@@ -34,10 +34,11 @@ fn local_alias<'a>(call: &Call<'_>, alias: &'a str) -> Result<&'a str, Error> {
 async fn resolve(call: &Call<'_>, id: &str) -> Result<RoomId, Error> {
     let alias = local_alias(call, id)?;
     call.ask_services_for(id).await?;
-    call.read(false, |state| state.resolve_alias(alias)).await
+    call.read_public(false, |state| state.resolve_alias(alias)).await
 }
 
 pub(super) async fn room_or_alias_in_path(call: &Call<'_>) -> Result<RoomId, Error> {
+    call.context()?;
     match call.segment("room") {
         alias if alias.starts_with('#') => resolve(call, alias).await,
         _ => call.room_in_path(),
@@ -84,7 +85,7 @@ pub(super) async fn aliases(call: &Call<'_>) -> Reply {
 
 pub(super) async fn visibility(call: &Call<'_>) -> Reply {
     let room = call.room_in_path()?;
-    let is_published = call.read(false, |state| Ok(state.is_published(room)?)).await?;
+    let is_published = call.read_public(false, |state| Ok(state.is_published(room)?)).await?;
     reply(json!({ "visibility": if is_published { Visibility::Public } else { Visibility::Private } }))
 }
 
@@ -103,6 +104,8 @@ struct Search {
     limit: Option<usize>,
     since: Option<String>,
     filter: Option<SearchFilter>,
+    include_all_networks: Option<bool>,
+    third_party_instance_id: Option<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -127,7 +130,18 @@ pub(super) async fn public_rooms(call: &Call<'_>) -> Reply {
             "this server does not federate, so it lists only its own rooms",
         ));
     }
+    call.require_token_unless(|rights| rights.public_rooms).await?;
+    if call.parts.method == http::Method::POST {
+        call.context()?;
+    }
     let search: Search = call.json()?;
+    let (instance, wants_all) = (
+        search.third_party_instance_id,
+        search.include_all_networks == Some(true),
+    );
+    if wants_all && instance.is_some() {
+        return Err(Error::invalid("ask either for all networks or for one"));
+    }
     let limit = search
         .limit
         .or(call.parsed("limit")?)
@@ -146,9 +160,14 @@ pub(super) async fn public_rooms(call: &Call<'_>) -> Reply {
         room_types,
     } = search.filter.unwrap_or_default();
     let term = generic_search_term.unwrap_or_default().to_lowercase();
-    let read = call.read(true, |state| {
-        let mut rooms = state.public_rooms()?;
-        rooms.sort_by_key(|room| Reverse(room.members));
+    let read = call.read_public(true, |state| {
+        let mut rooms = match instance.as_deref() {
+            None if wants_all => [state.public_rooms()?, state.bridged_rooms(None)?].concat(),
+            None => state.public_rooms()?,
+            instance => state.bridged_rooms(instance)?,
+        };
+        rooms.sort_by_key(|room| (Reverse(room.members), room.room));
+        rooms.dedup();
         let (mut skipped, mut chunk) = (0, Vec::new());
         for room in &rooms {
             let fields = state.describe(room)?;

@@ -123,8 +123,9 @@ pub(super) async fn put_presence(call: &Call<'_>) -> Reply {
     {
         return Err(Error::invalid("`status_msg` is too long or has control characters"));
     }
-    call.service.announce_presence(
+    call.service.announce_client(
         call.read_local(false, |state| Ok(state.me())).await?,
+        Some(presence::client(call, false)),
         Some((state, status)),
     );
     reply_empty()

@@ -7,7 +7,8 @@ use quorate_state_machine::UpdateUser;
 use quorate_state_machine::chat::search::{GetSuggestedUsers, NameList};
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
-use quorate_state_machine::matrix::ids;
+use quorate_state_machine::matrix::{SetAvatarUri, ids};
+use quorate_state_machine::policy::UserSearch;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -22,9 +23,11 @@ const RESULTS_MAX: u32 = 100;
 const TERM_CHARS_MAX: usize = 256;
 
 pub(super) async fn get(call: &Call<'_>) -> Reply {
+    call.require_token_unless(|rights| rights.find_users != UserSearch::SharedRooms)
+        .await?;
     call.ask_services_for(call.segment("user")).await?;
     let profile = call
-        .read(false, |state| Ok(state.profile(call.segment("user"))?))
+        .read_public(false, |state| Ok(state.profile(call.segment("user"))?))
         .await?;
     let mut fields = profile.ok_or_else(|| Error::not_found("there is no such user"))?.fields;
     match call.segment("field") {
@@ -57,12 +60,15 @@ pub(super) async fn put(call: &Call<'_>) -> Reply {
     match (field, value) {
         (DISPLAY_NAME, name) => update.display_name = name.map_or(Patch::Remove, |name| Patch::Set(name.to_owned())),
         (AVATAR, None) => update.avatar = Since(Patch::Remove),
-        (AVATAR, Some(uri)) => {
-            let file = ids::parse_media_uri(uri, call.server_name);
-            let file =
-                file.ok_or_else(|| Error::invalid("an avatar must be the `mxc://` URI of an upload to this server"))?;
-            update.avatar = Since(Patch::Set(file.to_string()));
-        }
+        (AVATAR, Some(uri)) => match ids::parse_media_uri(uri, call.server_name) {
+            Some(file) if call.read(true, move |state| Ok(state.may_read_file(file)?)).await? => {
+                update.avatar = Since(Patch::Set(file.to_string()));
+            }
+            _ => {
+                call.write(SetAvatarUri { uri: uri.to_owned() }).await?;
+                return reply_empty();
+            }
+        },
         _ => return Err(Error::forbidden("a profile has only `displayname` and `avatar_url`")),
     }
     call.write(update).await?;
@@ -90,9 +96,10 @@ pub(super) async fn search(call: &Call<'_>) -> Reply {
     let results = call.read_local(true, |state| {
         let mut results = Vec::new();
         for user in &page.items {
-            let mut result = json!({ "user_id": state.user_id(user.id)?, "display_name": user.display_name });
-            if let Some(Ok(file)) = user.avatar.0.as_deref().map(str::parse) {
-                result[AVATAR] = ids::media_uri(file, call.server_name).into();
+            let id = state.user_id(user.id)?;
+            let mut result = json!({ "user_id": id, "display_name": user.display_name });
+            if let Some(uri) = state.profile(&id)?.and_then(|it| it.fields.get(AVATAR).cloned()) {
+                result[AVATAR] = uri;
             }
             results.push(result);
         }

@@ -64,12 +64,6 @@ pub(super) async fn turn_server(call: &Call<'_>) -> Reply {
     }))
 }
 
-/// No application service is asked for its protocols.
-pub(super) async fn protocols(call: &Call<'_>) -> Reply {
-    call.read_local(false, |_| Ok(())).await?;
-    reply_empty()
-}
-
 pub(super) async fn create_filter(call: &Call<'_>) -> Reply {
     call.check_own_path().await?;
     reply(json!({ "filter_id": filter::id_of(&call.content()?)? }))

@@ -1,25 +1,41 @@
-//! Presence in a sync: that of the user, and of those with whom the user has a direct chat.
+//! Presence in a sync: that of the user, of their direct chats, and of the members of their small rooms.
 //!
-//! Presence is not stored, and wakes no sync. A sync looks at it every 30 seconds, and its token says what it last showed.
+//! Presence is not stored, and wakes no sync. A sync looks at it from time to time, and its token says what it last showed.
+
+use std::collections::BTreeSet;
 
 use quorate_client::wire::PresenceState;
 use quorate_service::Service;
+use quorate_service::sync::presence::ClientState;
 use quorate_state_machine::matrix::Snapshot;
-use quorate_state_machine::{Fatal, UserId};
+use quorate_state_machine::{Caller, Fatal, UserId};
 use serde_json::{Value, json};
 
 use super::account_data;
+use crate::call::Call;
 use crate::tokens::PresenceMark;
 
-const INTERVAL_S: u64 = 30;
+/// The time between two looks grows by a second with this many present users, within the two limits.
+const USERS_PER_S: u64 = 100;
+const INTERVAL_S_MIN: u64 = 3;
+const INTERVAL_S_MAX: u64 = 30;
 /// The maximum number of users whose presence a sync shows. A client can ask for that of others.
 const USERS_MAX: usize = 100;
+
+/// Tells the client that makes this request from the user's other ones.
+pub(crate) fn client(call: &Call<'_>, is_idle: bool) -> ClientState {
+    let id = match &call.caller {
+        Ok(Caller::Session(token)) => crc32fast::hash(&token.0),
+        _ => 1,
+    };
+    ClientState { id, is_idle }
+}
 
 /// Returns the content of a user's presence event.
 pub(crate) fn content(service: &Service, user: Option<UserId>) -> Value {
     let (state, status) = user.map_or((PresenceState::Offline, None), |user| service.presence.get(user));
     let mut content = match state {
-        PresenceState::Online => json!({ "presence": "online", "currently_active": true }),
+        PresenceState::Online => json!({ "presence": "online", "currently_active": true, "last_active_ago": 0 }),
         PresenceState::Away => json!({ "presence": "unavailable" }),
         PresenceState::Offline => json!({ "presence": "offline" }),
     };
@@ -30,9 +46,14 @@ pub(crate) fn content(service: &Service, user: Option<UserId>) -> Value {
 }
 
 /// Returns the time for the next mark, if the sync should look at the presence now. An empty mark is always due.
-pub(super) fn due_at_s(service: &Service, mark: PresenceMark) -> Option<u64> {
-    let now_s = service.replica.status().elapsed_ms / 1000 + INTERVAL_S;
-    (now_s.abs_diff(mark.at_s) >= INTERVAL_S).then_some(now_s)
+pub(super) fn due_at_s(service: &Service, mark: PresenceMark, has_new_members: bool) -> Option<u64> {
+    let interval_s = match service.presence.count() as u64 / USERS_PER_S {
+        // In a large cluster, one join must not make every member look.
+        ..INTERVAL_S_MIN if has_new_members => 0,
+        seconds => seconds.clamp(INTERVAL_S_MIN, INTERVAL_S_MAX),
+    };
+    let now_s = service.replica.status().elapsed_ms / 1000 + INTERVAL_S_MAX;
+    (now_s.abs_diff(mark.at_s) >= interval_s).then_some(now_s)
 }
 
 /// Returns the presence events if any has changed since the mark, and the next mark.
@@ -43,11 +64,11 @@ pub(super) fn changes(
     (mark, at_s): (PresenceMark, u64),
 ) -> Result<(Vec<Value>, PresenceMark), Fatal> {
     let (direct, mut events) = (account_data::direct_chats(state, server_name)?, Vec::new());
-    let own = state.user_id(state.me())?;
-    for id in [&own]
-        .into_iter()
-        .chain(direct.keys().filter(|id| **id != own).take(USERS_MAX))
-    {
+    let mut ids: BTreeSet<String> = direct.keys().take(USERS_MAX).cloned().collect();
+    for user in state.contacts(USERS_MAX - ids.len())?.into_iter().chain([state.me()]) {
+        ids.insert(state.user_id(user)?);
+    }
+    for id in &ids {
         let content = content(service, state.find_watchable(id)?);
         events.push(json!({ "type": "m.presence", "sender": id, "content": content }));
     }

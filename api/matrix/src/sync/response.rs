@@ -12,7 +12,7 @@ use super::devices::{self, Keys, MESSAGES_MAX, ToDeviceEvent};
 use super::long_poll::Changes;
 use super::room::{Events, RoomReader, RoomSection};
 use super::{account_data, presence};
-use crate::events::{Ignored, PlainEvent, StrippedEvent};
+use crate::events::{ClientEvent, Ignored, PlainEvent, StrippedEvent};
 use crate::filter::Filter;
 use crate::push::counts::{CountCache, Counter};
 use crate::size::Size;
@@ -186,13 +186,14 @@ pub(super) fn build(
     let mut token = SyncToken::new(state.position);
     (token.typing, token.presence) = (query.changes.typing.clone(), query.presence.0);
     (response.to_device.events, token.received) = devices::messages(state, query.received, MESSAGES_MAX)?;
-    if let (mark, Some(at_s)) = query.presence {
+    let (mark, mut due_at_s) = query.presence;
+    let has_members = |room: &RoomSection| room.timeline.events.iter().any(ClientEvent::is_about_member);
+    if filter.presence.wants_type("m.presence") && response.rooms.join.values().any(has_members) {
+        due_at_s = presence::due_at_s(query.service, mark, true);
+    }
+    if let Some(at_s) = due_at_s {
         (response.presence.events, token.presence) =
             presence::changes(query.service, state, query.server_name, (mark, at_s))?;
-        response
-            .presence
-            .events
-            .retain(|_| filter.presence.wants_type("m.presence"));
     }
     Ok(Some((response, token)))
 }

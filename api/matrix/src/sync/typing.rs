@@ -14,11 +14,11 @@ const ROOM_TYPISTS_MAX: usize = 10;
 
 /// The names of the typists in each room, with the time at which each stops.
 #[derive(Default)]
-pub(super) struct Typists(HashMap<RoomId, BTreeMap<String, Instant>>);
+pub(crate) struct Typists(HashMap<RoomId, BTreeMap<String, Instant>>);
 
 impl Typists {
     /// Returns whether the room's typists have changed.
-    pub(super) fn set(&mut self, Typing { room, user, ttl, .. }: Typing, now: Instant) -> bool {
+    pub(crate) fn set(&mut self, Typing { room, user, ttl, .. }: Typing, now: Instant) -> bool {
         if self.0.len() >= ROOMS_MAX && !self.0.contains_key(&room) {
             return false;
         }
@@ -30,7 +30,7 @@ impl Typists {
     }
 
     /// Removes those whose time is over, and returns their rooms.
-    pub(super) fn expire(&mut self, now: Instant) -> Vec<RoomId> {
+    pub(crate) fn expire(&mut self, now: Instant) -> Vec<RoomId> {
         let mut changed = Vec::new();
         self.0.retain(|room, typists| {
             let before = typists.len();
@@ -41,7 +41,7 @@ impl Typists {
         changed
     }
 
-    pub(super) fn in_rooms(&self, rooms: &HashSet<RoomId>) -> BTreeMap<RoomId, Vec<String>> {
+    pub(crate) fn in_rooms(&self, rooms: &HashSet<RoomId>) -> BTreeMap<RoomId, Vec<String>> {
         let names = |room: &RoomId| {
             Some((
                 *room,

@@ -10,7 +10,7 @@ use quorate_state_machine::{Code, FileId, GetFile, Position, UserId};
 
 use super::link::Link;
 use super::store::{Pieces, SharedFileStore};
-use super::thumbnails::{Size, Thumbnail};
+use super::thumbnails::{Frame, Size, Thumbnail};
 use super::transfer_slots::TransferSlot;
 use crate::admission::concurrency::{Class, Permit};
 use crate::admission::rate_key::RateKey;
@@ -42,6 +42,19 @@ pub async fn open(
     link: Option<&Link>,
     size_max: Option<Size>,
 ) -> Result<Download, Error> {
+    open_in(service, context, consistency, file, link, size_max.map(Frame::around)).await
+}
+
+/// Like [`open`], but it can also crop.
+#[doc(hidden)]
+pub async fn open_in(
+    service: &Service,
+    context: &Context<'_>,
+    consistency: Consistency,
+    file: FileId,
+    link: Option<&Link>,
+    frame: Option<Frame>,
+) -> Result<Download, Error> {
     let on_behalf_of = link.map(|link| link.user);
     if link.is_some() {
         service.check_contact()?;
@@ -59,8 +72,8 @@ pub async fn open(
         service.files.downloads.take(reader)?,
     );
     let store = store(service)?;
-    let thumbnail = match size_max {
-        Some(size) => service.files.pictures.thumbnail(&*store, &file, size, &held.1).await?,
+    let thumbnail = match frame {
+        Some(frame) => service.files.pictures.thumbnail(&*store, &file, frame, &held.1).await?,
         None => None,
     };
     Ok(Download {

@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::TryStreamExt;
 use image::metadata::Orientation;
-use image::{DynamicImage, ImageDecoder, ImageError, ImageFormat, ImageReader, ImageResult};
+use image::{DynamicImage, ImageDecoder, ImageError, ImageFormat, ImageReader, ImageResult, imageops};
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
 use quorate_state_machine::chat::files::File;
@@ -52,6 +52,21 @@ pub type Size = (u32, u32);
 /// A thumbnail or the reason why none could be made. Failures are cached too, because they can be as expensive.
 type ThumbnailResult = Result<Thumbnail, &'static str>;
 
+/// The size that a thumbnail is made for.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Frame {
+    pub size: Size,
+    /// Whether the middle of the picture fills the frame. Otherwise the whole picture fits in it.
+    pub crops: bool,
+}
+
+impl Frame {
+    pub(crate) fn around(size: Size) -> Self {
+        Self { size, crops: false }
+    }
+}
+
 #[derive(Clone)]
 pub struct Thumbnail {
     pub bytes: Bytes,
@@ -60,14 +75,14 @@ pub struct Thumbnail {
 
 pub(crate) struct Thumbnails {
     permits: Arc<Semaphore>,
-    cache: Arc<Cache<(FileId, Size), ThumbnailResult, ByBytes>>,
+    cache: Arc<Cache<(FileId, Frame), ThumbnailResult, ByBytes>>,
 }
 
 #[derive(Clone)]
 struct ByBytes;
 
-impl Weighter<(FileId, Size), ThumbnailResult> for ByBytes {
-    fn weight(&self, _: &(FileId, Size), made: &ThumbnailResult) -> u64 {
+impl Weighter<(FileId, Frame), ThumbnailResult> for ByBytes {
+    fn weight(&self, _: &(FileId, Frame), made: &ThumbnailResult) -> u64 {
         256 + made.as_ref().map_or(0, |smaller| smaller.bytes.len() as u64)
     }
 }
@@ -86,13 +101,13 @@ impl Thumbnails {
         &self,
         store: &dyn FileStore,
         file: &File,
-        frame: Size,
+        frame: Frame,
         share: &TransferSlot,
     ) -> Result<Option<Thumbnail>, Error> {
         let invalid = |why: &str| Error::new(Kind::Refused(Code::Invalid), why);
         let format =
             format_of(&file.media_type).ok_or_else(|| invalid("only JPEG, PNG, WebP and GIF can be resized"))?;
-        if file.pixels.is_some_and(|size| fits(size, frame)) {
+        if file.pixels.is_some_and(|size| fits(size, frame.size)) {
             return Ok(None);
         }
         if file.content.bytes > FILE_BYTES_MAX || file.pixels.is_some_and(is_huge) {
@@ -112,7 +127,7 @@ impl Thumbnails {
         store: &dyn FileStore,
         file: &File,
         format: ImageFormat,
-        frame: Size,
+        frame: Frame,
         share: &TransferSlot,
     ) -> Result<ThumbnailResult, Error> {
         let _first_of_the_user = share.user_lock.lock().await;
@@ -154,7 +169,7 @@ pub(crate) fn size_of(head: &[u8], media_type: &str) -> Option<Size> {
 }
 
 /// Creates a thumbnail, from the first frame if the picture is animated. Metadata is not copied.
-pub(crate) fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> ThumbnailResult {
+pub(crate) fn shrink(original: Vec<u8>, format: ImageFormat, frame: Frame) -> ThumbnailResult {
     let opening_bytes_max = match format {
         ImageFormat::Png => PNG_EXTRA_BYTES_MAX,
         _ => DECODED_BYTES_MAX,
@@ -176,9 +191,12 @@ pub(crate) fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> Thu
     }
     let mut picture = DynamicImage::from_decoder(decoder).map_err(error_message)?;
     // Rotate after shrinking, when the picture is small.
-    let frame = rotated(frame, orientation);
+    let (crops, frame) = (frame.crops, rotated(frame.size, orientation));
     if !fits(size, frame) {
-        picture = picture.thumbnail(frame.0, frame.1);
+        picture = match crops {
+            true => crop(&picture, frame),
+            false => picture.thumbnail(frame.0, frame.1),
+        };
     }
     picture.apply_orientation(orientation);
     let format = match format == ImageFormat::Png || picture.color().has_alpha() {
@@ -191,6 +209,23 @@ pub(crate) fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> Thu
         bytes: out.into_inner().into_boxed_slice().into(),
         media_type: format.to_mime_type(),
     })
+}
+
+/// Shrinks the largest middle part that has the frame's shape. That part is not copied first, because it may be huge.
+fn crop(picture: &DynamicImage, frame: Size) -> DynamicImage {
+    let (width, height) = (picture.width(), picture.height());
+    let side = |whole: u32, other: u32, (times, by): Size| {
+        (u64::from(other) * u64::from(times) / u64::from(by))
+            .max(1)
+            .min(u64::from(whole)) as u32
+    };
+    let part = (side(width, height, frame), side(height, width, (frame.1, frame.0)));
+    let middle = imageops::crop_imm(picture, (width - part.0) / 2, (height - part.1) / 2, part.0, part.1);
+    let small = DynamicImage::ImageRgba8(imageops::thumbnail(&*middle, frame.0.min(part.0), frame.1.min(part.1)));
+    match picture.color().has_alpha() {
+        true => small,
+        false => DynamicImage::ImageRgb8(small.into_rgb8()),
+    }
 }
 
 /// Returns the memory that the decoder needs besides the pixels, or `None` if the file is damaged.

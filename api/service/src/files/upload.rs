@@ -22,6 +22,9 @@ pub use super::incoming::check_size;
 /// A file that has arrived completely but is not recorded yet.
 pub struct Upload {
     pub content: Content,
+    /// The id that the file will get.
+    #[doc(hidden)]
+    pub id: FileId,
     user: UserId,
     media_type: &'static str,
     pixels: Option<thumbnails::Size>,
@@ -62,6 +65,7 @@ pub async fn receive(
     });
     let (media_type, pixels) = sniffed.await.unwrap_or((sniff::UNKNOWN, None));
     Ok(Upload {
+        id: FileId(rand::random()),
         content,
         user: allowance.user,
         media_type,
@@ -84,7 +88,7 @@ pub async fn record(
         .and_then(|name| office::type_by_name(upload.media_type, name));
     let command = AddFile {
         file: File {
-            id: FileId(rand::random()),
+            id: upload.id,
             content: upload.content,
             media_type: by_name.unwrap_or(upload.media_type).to_owned(),
             name,

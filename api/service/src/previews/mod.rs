@@ -2,6 +2,7 @@
 
 mod html;
 pub mod leader;
+pub mod requested;
 
 use std::io::Cursor;
 use std::sync::Arc;
@@ -47,6 +48,7 @@ pub struct Fetcher {
     started: Instant,
     /// By user and minute.
     counters: Cache<(UserId, u64), Arc<AtomicU32>>,
+    requested: requested::Recent,
 }
 
 struct Download {
@@ -72,6 +74,7 @@ impl Fetcher {
             pictures: Arc::new(Semaphore::new(1)),
             started: Instant::now(),
             counters: Cache::new(COUNTERS_MAX),
+            requested: Cache::new(requested::RECENT_MAX),
         }
     }
 
@@ -177,7 +180,7 @@ impl Fetcher {
 /// Encodes the picture anew, on white. So readers get none of the site's bytes.
 fn small_jpeg(original: Vec<u8>) -> Option<Vec<u8>> {
     let format = image::guess_format(&original).ok()?;
-    let small = thumbnails::shrink(original, format, PICTURE_FRAME).ok()?;
+    let small = thumbnails::shrink(original, format, thumbnails::Frame::around(PICTURE_FRAME)).ok()?;
     let small = image::load_from_memory(&small.bytes).ok()?.into_rgba8();
     let mut flat = RgbaImage::from_pixel(small.width(), small.height(), Rgba([255; 4]));
     imageops::overlay(&mut flat, &small, 0, 0);

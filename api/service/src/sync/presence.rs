@@ -29,8 +29,10 @@ const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(15);
 const PRESENCE_TTL: Duration = Duration::from_secs(60);
 /// How often expired users are removed.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
-/// The maximum number of users tracked as present, at about 100 bytes each. Further users are shown as offline.
+/// The maximum number of users tracked as present, at about 150 bytes each. Further users are shown as offline.
 const USERS_MAX: usize = 1 << 21;
+/// The maximum number of a user's active clients that are told apart. A further one replaces the oldest.
+const CLIENTS_MAX: usize = 8;
 /// The maximum number of users in one gossip message, which keeps it below 64 KiB.
 const USERS_PER_MESSAGE_MAX: usize = 1000;
 /// The capacity of the queue through which a node receives its own gossip.
@@ -83,6 +85,17 @@ impl Gossip {
 pub(crate) struct Heartbeat {
     user: u64,
     chosen: Option<UserStatus>,
+    /// `None` for the feeds of `/v1`, which count as one active client.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    client: Option<ClientState>,
+}
+
+/// One of a user's clients. The user is away while all of them are idle.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+pub struct ClientState {
+    pub id: u32,
+    pub is_idle: bool,
 }
 
 /// The presence state and status that a user has set.
@@ -117,10 +130,13 @@ struct PresenceTable {
     /// The watchers of each user.
     watched: HashMap<UserId, Vec<Watcher>>,
     next_watch: u64,
+    changed: Option<broadcast::Sender<UserId>>,
 }
 
 struct UserPresence {
     expires_at: Instant,
+    /// The clients that are not idle, each with the time at which it expires.
+    active: Vec<(u32, Instant)>,
     chosen: Option<UserStatus>,
     /// The presence that was last reported to watchers.
     reported: PresenceView,
@@ -146,11 +162,13 @@ const OFFLINE: PresenceView = (PresenceState::Offline, None);
 
 impl UserPresence {
     fn view(&self, now: Instant) -> PresenceView {
-        match &self.chosen {
+        let (state, status) = match &self.chosen {
             _ if self.expires_at <= now => OFFLINE,
             None => (PresenceState::Online, None),
             Some(chosen) => (chosen.state, chosen.status.clone()),
-        }
+        };
+        let is_idle = state == PresenceState::Online && self.active.iter().all(|(_, until)| *until <= now);
+        (if is_idle { PresenceState::Away } else { state }, status)
     }
 }
 
@@ -210,6 +228,19 @@ impl Presence {
         self.typing.subscribe()
     }
 
+    /// Subscribes to the users whose presence changes. A receiver that falls behind misses the oldest ones.
+    #[doc(hidden)]
+    pub fn changes(&self) -> broadcast::Receiver<UserId> {
+        let channel = || broadcast::channel(LOOPBACK_QUEUE_MAX).0;
+        self.lock().changed.get_or_insert_with(channel).subscribe()
+    }
+
+    /// Returns the number of users who are present in the cluster.
+    #[doc(hidden)]
+    pub fn count(&self) -> usize {
+        self.lock().users.len()
+    }
+
     fn lock(&self) -> MutexGuard<'_, PresenceTable> {
         self.table.lock().expect("nothing panics while it holds the lock")
     }
@@ -224,9 +255,15 @@ impl Presence {
 
     /// Returns whether more than half of `PRESENCE_TTL` remains for the user, so that no new announcement is needed
     /// yet.
-    fn is_fresh(&self, user: UserId) -> bool {
+    fn is_fresh(&self, user: UserId, client: ClientState) -> bool {
         let known = self.lock();
-        let until = known.users.get(&user).map(|person| person.expires_at);
+        let until = known.users.get(&user).and_then(|person| {
+            let active = person.active.iter().find(|(id, _)| *id == client.id);
+            match client.is_idle {
+                true => active.is_none().then_some(person.expires_at),
+                false => active.map(|(_, until)| *until),
+            }
+        });
         until.is_some_and(|until| until > Instant::now() + PRESENCE_TTL / 2)
     }
 
@@ -281,11 +318,18 @@ impl PresenceChange {
 impl PresenceTable {
     fn record_heartbeat(&mut self, here: Heartbeat, now: Instant) -> Vec<PresenceChange> {
         let user = UserId(here.user);
+        self.note_heartbeat(here, now);
+        self.report_change(user, now)
+    }
+
+    fn note_heartbeat(&mut self, here: Heartbeat, now: Instant) {
+        let (user, client) = (UserId(here.user), here.client.unwrap_or_default());
         if !self.users.contains_key(&user) && self.users.len() >= USERS_MAX {
-            return Vec::new();
+            return;
         }
         let person = self.users.entry(user).or_insert(UserPresence {
             expires_at: now,
+            active: Vec::with_capacity(1),
             chosen: None,
             reported: OFFLINE,
         });
@@ -294,7 +338,11 @@ impl PresenceTable {
         if at_ms(&here.chosen) > at_ms(&person.chosen) {
             person.chosen = here.chosen;
         }
-        self.report_change(user, now)
+        person.active.retain(|(id, until)| *id != client.id && *until > now);
+        if !client.is_idle {
+            person.active.truncate(CLIENTS_MAX - 1);
+            person.active.insert(0, (client.id, person.expires_at));
+        }
     }
 
     /// Returns a change for each watcher if the user's presence differs from what was last reported.
@@ -307,6 +355,10 @@ impl PresenceTable {
             return Vec::new();
         }
         person.reported = shown.clone();
+        if let Some(changed) = &self.changed {
+            // This fails only if nobody subscribes.
+            let _ = changed.send(user);
+        }
         let watchers = self.watched.get(&user).into_iter().flatten();
         let change = |watcher: &Watcher| PresenceChange {
             watched: Arc::clone(&watcher.watched),
@@ -346,7 +398,13 @@ impl Service {
 
     /// Announces that the user has a feed open on this node, or has set a status.
     pub fn announce_presence(&self, user: UserId, chosen: Option<(PresenceState, Option<String>)>) {
-        if chosen.is_none() && self.presence.is_fresh(user) {
+        self.announce_client(user, None, chosen);
+    }
+
+    /// Like [`Self::announce_presence`], for a client that says when it is idle.
+    #[doc(hidden)]
+    pub fn announce_client(&self, user: UserId, client: Option<ClientState>, chosen: Option<PresenceView>) {
+        if chosen.is_none() && self.presence.is_fresh(user, client.unwrap_or_default()) {
             return;
         }
         let chosen = chosen.map(|(state, status)| UserStatus {
@@ -356,7 +414,16 @@ impl Service {
                 .presence
                 .next_status_time_ms(user, self.replica.status().elapsed_ms),
         });
-        self.gossip(&Gossip::Here(vec![Heartbeat { user: user.0, chosen }]));
+        let here = Heartbeat {
+            user: user.0,
+            chosen,
+            client,
+        };
+        if client.is_some() {
+            // The answer to this request must already show it. Watchers are told when the gossip comes back.
+            self.presence.lock().note_heartbeat(here.clone(), Instant::now());
+        }
+        self.gossip(&Gossip::Here(vec![here]));
     }
 
     /// Announces all users who have a feed open on this node, with the status that each has set.
@@ -370,6 +437,7 @@ impl Service {
             Heartbeat {
                 user: user.0,
                 chosen: known.users.get(user).and_then(|person| person.chosen.clone()),
+                client: None,
             }
         };
         for part in present.chunks(USERS_PER_MESSAGE_MAX) {
@@ -579,7 +647,11 @@ mod tests {
             status: None,
             at_ms,
         });
-        Heartbeat { user: user.0, chosen }
+        Heartbeat {
+            user: user.0,
+            chosen,
+            client: None,
+        }
     }
 
     fn states(changes: Vec<PresenceChange>) -> Vec<(UserId, PresenceState)> {

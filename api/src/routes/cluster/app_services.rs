@@ -5,7 +5,10 @@ use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::auth::namespaces::Namespaces;
 use quorate_service::auth::token;
-use quorate_state_machine::matrix::{ListAppServices, Namespace, PutAppService, Registration};
+use quorate_state_machine::engine::version::GetVersion;
+use quorate_state_machine::matrix::{
+    BRIDGES, BridgeOptions, ListAppServices, Namespace, PutAppService, PutBridge, Registration,
+};
 use quorate_state_machine::{Code, Command};
 
 use crate::http::checks;
@@ -42,7 +45,7 @@ pub(super) fn routes(table: Table) -> Table {
             ))
             .description("For admins. The service's users and rooms stay.")
             .errors(&[Code::Forbidden]),
-            async |call: Call| write(call, None).await,
+            async |call: Call| write(call, None, BridgeOptions::default()).await,
         )
         .add(
             Operation::new(wire::LIST_APP_SERVICES, "List the application services").errors(&[Code::Forbidden]),
@@ -77,10 +80,14 @@ async fn put(call: Call) -> Result<Response, Problem> {
         let namespace = |it: wire::Namespace| Namespace::new(sigil, it.regex, it.exclusive);
         registration.namespaces.extend(listed.into_iter().map(namespace));
     }
-    write(call, Some(registration)).await
+    let options = BridgeOptions {
+        wants_ephemeral: body.receive_ephemeral == Some(true),
+        protocols: body.protocols,
+    };
+    write(call, Some(registration), options).await
 }
 
-async fn write(call: Call, registration: Option<Registration>) -> Result<Response, Problem> {
+async fn write(call: Call, registration: Option<Registration>, options: BridgeOptions) -> Result<Response, Problem> {
     let (intent, command) = (
         call.write_intent()?,
         PutAppService::new(call.name("service")?, registration),
@@ -95,6 +102,20 @@ async fn write(call: Call, registration: Option<Registration>) -> Result<Respons
             Ok(_) => drop(Namespaces::compile(&registration.namespaces).map_err(Problem::bad_request)?),
             Err(problem) if problem.refusal_code() == Some(Code::Forbidden) => {}
             Err(problem) => return Err(problem),
+        }
+    }
+    if options != BridgeOptions::default() {
+        let read = call.read_intent(&call.params()?)?;
+        if call.read(read, GetVersion::default()).await?.answer >= BRIDGES {
+            return call
+                .write_no_content(
+                    intent,
+                    PutBridge {
+                        service: command,
+                        options,
+                    },
+                )
+                .await;
         }
     }
     call.write_no_content(intent, command).await
