@@ -1,5 +1,7 @@
 //! What Matrix events say about a room and its members: the history visibility, and each user's last membership.
 
+use std::collections::BTreeMap;
+
 use crate::access::event_ids::Point;
 use crate::access::stays::Bound;
 use crate::engine::prelude::*;
@@ -58,6 +60,8 @@ pub(crate) struct PredecessorRow {
     pub(crate) room: RoomId,
     /// The earlier rooms whose checks also apply to this one. There is at most one for each check.
     pub(crate) checked_as: Vec<RoomId>,
+    /// Who wrote the copied events whose sender is somebody else. An erasure needs that.
+    pub(crate) authors: BTreeMap<Point, UserId>,
 }
 
 /// A user's relation to a room. Tags are never reused.

@@ -623,7 +623,7 @@ keys! {
     Nickname { room: RoomId, user: UserId } = 0x5a, NicknameRow = 15, Room;
     /// The Matrix room that this one has replaced.
     #[doc(hidden)]
-    Predecessor { room: RoomId } = 0x5d, PredecessorRow = 15, Room;
+    Predecessor { room: RoomId } = 0x5d, PredecessorRow = 15, Room => predecessor / 8;
 
     /// The schedule of backups, and the node that works on it.
     #[doc(hidden)]

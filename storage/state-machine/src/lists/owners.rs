@@ -53,6 +53,11 @@ pub(super) fn room_authors(_: &at::RoomAuthors, row: &RowOf<at::RoomAuthors>) ->
     row.users().into_iter().map(Owner::user).collect()
 }
 
+pub(super) fn predecessor(_: &at::Predecessor, row: &RowOf<at::Predecessor>) -> Vec<Owner> {
+    let users: std::collections::BTreeSet<_> = row.authors.values().copied().collect();
+    users.into_iter().map(Owner::user).collect()
+}
+
 pub(super) fn retained_room(_: &at::RetainedRoom, row: &RowOf<at::RetainedRoom>) -> Vec<Owner> {
     let makers = row
         .hooks

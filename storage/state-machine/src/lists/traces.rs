@@ -218,6 +218,7 @@ pub(crate) fn groups(version: u32) -> Vec<KeyGroup> {
     // A title goes before the event that shows it, because a native room shows its title again in a new event.
     groups.extend((version >= OWNERS).then(KeyGroup::all::<at::RoomAuthors>));
     groups.extend((version >= OWNERS).then(KeyGroup::all::<at::Alias>));
+    groups.extend((version >= OWNERS).then(KeyGroup::all::<at::Predecessor>));
     groups.extend([
         KeyGroup::all::<at::Timeline>(),
         KeyGroup::all::<at::Original>(),

@@ -9,6 +9,7 @@ use super::rows::{AccountDataRow, AliasRow, OriginalRow, RelatedRow};
 use super::timeline::{Timeline, redacted_content};
 use crate::access::content::decode_unrestricted;
 use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, NAME, REDACTION, TOPIC};
+use crate::access::history::PredecessorRow;
 use crate::access::room_state::{self, StoredContent, TimelineRow};
 use crate::engine::owner_index::Owner;
 use crate::engine::prelude::*;
@@ -62,6 +63,10 @@ impl ErasedIds {
                 has_id || self.has(event.sender) || self.is_subject_of(&event)
             }
             Key::Original(_) | Key::Related(_) | Key::AccountData(_) => has_id,
+            Key::Predecessor(_) => PredecessorRow::from_bytes(value)?
+                .authors
+                .values()
+                .any(|user| self.has(*user)),
             Key::Alias(_) => self.has(AliasRow::from_bytes(value)?.creator),
             Key::ToDevice(_) => self.has(ToDeviceRow::from_bytes(value)?.sender),
             Key::UserSignature(key) => self.has(key.other),
@@ -104,11 +109,25 @@ impl ErasedIds {
                 self.replace_in(&mut row.content);
                 context.put_invisible(key, &row);
             }
+            Key::Predecessor(key) => self.erase_copies(context, key.room)?,
             Key::Alias(_) => directory::erase_aliases(context, AliasRow::from_bytes(value)?.room)?,
             Key::ToDevice(key) => to_device::delete(context, key, &Row::from_bytes(value)?)?,
             Key::UserSignature(key) => context.delete_invisible(key),
             _ => {}
         }
+        Ok(())
+    }
+
+    /// Removes the words that an upgrade has copied into the room.
+    fn erase_copies<V: View>(&self, context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+        let mut row = context.read().require(at::Predecessor { room })?;
+        for (&point, _) in row.authors.iter().filter(|(_, user)| self.has(**user)) {
+            let event = context.read().unrestricted().require(at::Timeline { room, point })?;
+            let event = Timeline::require(context, room)?.erase_words(point, event)?;
+            context.put_invisible(at::Timeline { room, point }, &event);
+        }
+        row.authors.retain(|_, user| !self.has(*user));
+        context.put_invisible(at::Predecessor { room }, &row);
         Ok(())
     }
 

@@ -98,6 +98,7 @@ scripts! {
     look_alikes
     matrix_audit matrix_devices matrix_enable matrix_erasure matrix_hidden_changes matrix_rooms matrix_services
     matrix_ended
+    matrix_knocks matrix_upgrades
     members
     names
     news

@@ -2,6 +2,8 @@
 //!
 //! The caller needs only the level for the tombstone. What is copied gives nobody a right that they did not have.
 
+use std::collections::BTreeMap;
+
 use serde_json::json;
 
 use super::{CreateMatrixRoom, room_versions};
@@ -111,11 +113,17 @@ impl Rules for UpgradeRoom {
                 create[field] = value.clone();
             }
         }
-        context.put_invisible(at::Predecessor { room: new }, &PredecessorRow { room: old, checked_as });
+        let row = PredecessorRow {
+            room: old,
+            checked_as,
+            authors: BTreeMap::new(),
+        };
+        context.put_invisible(at::Predecessor { room: new }, &row);
         let created = CreateMatrixRoom::new(&create, &power.levels).apply(context)?;
         let name = copy_settings(context, &found, new)?;
         copy_state(context, old, new, before["type"] == "m.space")?;
         copy_bans(context, old, new)?;
+        record_authors(context, new, row)?;
         directory::move_listing(context, old, new)?;
         close(context, old, &power, &name)?;
         Ok(created)
@@ -203,6 +211,30 @@ fn copy_bans<V: View>(context: &mut Context<'_, V>, old: RoomId, room: RoomId) -
         }
     }
     Ok(())
+}
+
+/// Notes who has written each copy, also over several upgrades.
+fn record_authors<V: View>(context: &mut Context<'_, V>, room: RoomId, mut row: PredecessorRow) -> Result<(), Fatal> {
+    let (read, mut title_author) = (context.read(), None);
+    let earlier = read
+        .row(at::Predecessor { room: row.room })?
+        .map(|row| row.authors)
+        .unwrap_or_default();
+    let name_of_ban = |key: &[u8], _: BanRow| Ok((MEMBER, at::Ban::decode(key)?.user.to_string()));
+    let bans = read.map_group(&KeyGroup::of::<at::Ban>(room), BANS_MAX, name_of_ban)?;
+    for (kind, key) in COPIED.map(|kind| (kind, String::new())).into_iter().chain(bans) {
+        if let Some((point, original)) = state_event(&read, row.room, kind, &key)?
+            && let Some((copy, _)) = state_event(&read, room, kind, &key)?
+        {
+            let author = earlier.get(&point).copied().unwrap_or(original.sender);
+            row.authors
+                .extend((author != context.caller.id).then_some((copy, author)));
+            title_author = title_author.or((kind == NAME).then_some(author));
+        }
+    }
+    context.put_invisible(at::Predecessor { room }, &row);
+    context.delete_invisible(at::RoomAuthors { room });
+    title_author.map_or(Ok(()), |user| rooms::authors::record_title(context, room, user))
 }
 
 /// Tells `/v1` where the room goes on. If the caller may change the levels, the room also becomes read-only.

@@ -2,7 +2,7 @@
 
 use quorate_state_machine::matrix::{
     CreateMatrixRoom, EnableMatrix, Event, EventId, ForgetRoom, KeepUpload, Point, PublishRoom, PutAccountData,
-    PutAlias, PutReadMarkers, ReadMatrix, SendEvent, Snapshot, StateScope,
+    PutAlias, PutReadMarkers, ReadMatrix, SendEvent, Snapshot, StateScope, UpgradeRoom,
 };
 use quorate_state_machine::{Caller, Command, Revision, RoomId};
 use serde_json::{Value, json};
@@ -51,6 +51,7 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             markers.into()
         }
         "data" => PutAccountData::item(room(part), word(part), word(part)).into(),
+        "upgrade" => UpgradeRoom::new(room(part), word(part)).into(),
         "forget" => ForgetRoom::new(room(part)).into(),
         "alias" => PutAlias::new(word(part), Some(room(part))).into(),
         "publish" => PublishRoom::new(room(part), true).into(),
