@@ -99,7 +99,7 @@ class Handler(BaseHTTPRequestHandler):
         # The node may have been killed.
         with suppress(ConnectionError):
             self.end_headers()
-            self.wfile.write(json.dumps(content).encode())
+            self.wfile.write(content if isinstance(content, bytes) else json.dumps(content).encode())
 
     do_GET = do_POST = do_PUT = answer
 

@@ -6,8 +6,9 @@ from urllib.parse import quote
 
 import pytest
 
-from integrations import PASSWORD, URLS, Nodes, Recorder, add_second_factor, refusal, token
+from integrations import ALLOWED, PASSWORD, URLS, Nodes, Recorder, add_second_factor, refusal, token
 from people import APIS, CLIENT, CLIENT_V1, SERVER, User, ok, text
+from test_specification import PICTURE
 
 from support import long, unique, until
 
@@ -39,8 +40,8 @@ class Service:
         tokens = {"as_token": self.as_token, "hs_token": self.hs_token}
         return {"url": self.server.url, "sender_localpart": self.id, "namespaces": listed} | tokens
 
-    def put(self, **namespaces):
-        ok(self.nodes.root.request("PUT", self.path, self.registration(**namespaces)))
+    def put(self, options=None, **namespaces):
+        ok(self.nodes.root.request("PUT", self.path, self.registration(**namespaces) | (options or {})))
         self.nodes.catch_up()
 
     def acting_as(self, name):
@@ -92,7 +93,7 @@ def alias_path(name):
 
 @pytest.fixture(scope="module")
 def nodes(tmp_path_factory):
-    with Nodes(tmp_path_factory.mktemp("services")) as nodes:
+    with Nodes(tmp_path_factory.mktemp("services"), preview_allow=ALLOWED, sign_up="closed") as nodes:
         yield nodes
 
 
@@ -324,6 +325,70 @@ def test_a_ping_reports_how_the_service_answers(service, ada):
     assert (refusal(refused), refused.json()["status"]) == ((502, "M_BAD_STATUS"), 403)
     assert refusal(ada.request("POST", path, {})) == FORBIDDEN
     assert refusal(service.bot.request("POST", f"{CLIENT_V1}/appservice/other/ping", {})) == FORBIDDEN
+
+
+def test_a_service_gets_the_receipts_typing_and_presence_of_its_rooms_only(nodes, service, ada):
+    def got(kind):
+        events = [event for request in service.transactions() for event in request.json.get("ephemeral", [])]
+        return [event for event in events if event["type"] == kind]
+
+    service.put({"receive_ephemeral": True})
+    other, room = ada.matrix.create_room(), ada.matrix.create_room()
+    service.join(ada, room)
+    ok(service.bot.matrix.send(room, "Tea?"))
+    message = ada.last_message(room)
+    ok(ada.matrix.mark_read(ada.say(other, "Coffee?")))
+    markers = dict.fromkeys(["m.read", "m.read.private"], message.event_id)
+    ok(ada.request("POST", f"{room.matrix}/read_markers", markers))
+    until(lambda: ada.id in str(got("m.receipt")))
+    nodes.user("eve").sync()
+    ada.sync()
+    for place in (other, room):
+        ok(ada.matrix.set_typing(place, True))
+    until(lambda: got("m.typing") and got("m.presence"))
+    assert got("m.typing") == [{"type": "m.typing", "room_id": room.id, "content": {"user_ids": [ada.id]}}]
+    assert [event["sender"] for event in got("m.presence")] == [ada.id]
+    assert all(list(event["content"][message.event_id]) == ["m.read"] for event in got("m.receipt"))
+
+
+def test_clients_find_the_networks_users_and_open_rooms_of_a_bridge(service, ada):
+    ben = {"userid": f"@{service.prefix}ben:{SERVER}", "protocol": "tea", "fields": {}}
+    protocol = {"instances": [{"network_id": "green"}]}
+    service.server.respond = lambda request: (200, protocol if "/protocol/" in request.path else [ben, 7])
+    service.put({"protocols": ["tea"]})
+    [instance] = ada.get(f"{CLIENT}/thirdparty/protocols")["tea"]["instances"]
+    assert ada.get(f"{CLIENT}/thirdparty/user", userid=ben["userid"]) == [ben]
+    assert ada.get(f"{CLIENT}/thirdparty/user/tea", nick="ben", access_token="secret") == [ben]
+    assert service.server.requests[-1].path == "/_matrix/app/v1/thirdparty/user/tea?nick=ben"
+    assert ada.get(f"{CLIENT}/thirdparty/user/coffee") == []
+
+    def is_listed(**search):
+        return room.id in [it["room_id"] for it in ok(ada.request("POST", f"{CLIENT}/publicRooms", search))["chunk"]]
+
+    room = ada.matrix.create_room()
+    path = f"{CLIENT}/directory/list/appservice/green/{room.id}"
+    assert refusal(ada.request("PUT", path, {"visibility": "public"})) == FORBIDDEN
+    ok(service.bot.request("PUT", path, {"visibility": "public"}))
+    assert not is_listed(include_all_networks=True)
+    ok(ada.matrix.set_open(room, True))
+    assert (is_listed(), is_listed(third_party_instance_id=instance["instance_id"])) == (False, True)
+    ok(service.bot.request("PUT", path, {"visibility": "private"}))
+    assert not is_listed(include_all_networks=True)
+    assert User("", None, ada.url).request("GET", f"{CLIENT}/publicRooms").status_code == 401
+
+
+def test_a_link_gets_a_preview_only_with_the_setting_and_at_an_allowed_address(nodes, ada):
+    path, page = f"{CLIENT_V1}/media/preview_url", b'<title>Tea</title><meta property="og:image" content="/cup">'
+    with Recorder() as site, Recorder("127.0.0.3") as forbidden:
+        site.respond = lambda request: (200, PICTURE if request.path == "/cup" else page, ("content-type", "text/html"))
+        assert ada.request("GET", path, url=site.url).status_code == 404
+        ok(nodes.root.request("PUT", "/v1/previews", {"enabled": True}))
+        preview = ada.get(path, url=site.url)
+        assert preview == ada.get("/_matrix/media/v3/preview_url", url=site.url)
+        assert (preview["og:title"], len(site.requests)) == ("Tea", 2)
+        assert len(ok(ada.matrix.download(preview["og:image"].split("/")[-1]))) == preview["matrix:image:size"]
+        assert (ada.request("GET", path, url=forbidden.url).status_code, forbidden.requests) == (502, [])
+    ok(nodes.root.request("PUT", "/v1/previews", {"enabled": False}))
 
 
 def test_a_service_is_asked_for_unknown_users_and_aliases_and_creates_them(service, ada):

@@ -24,8 +24,8 @@ CHECKOUT = os.environ.get("QUORATE_TEST_MATRIX_SPEC", "")
 DATA = Path(CHECKOUT).resolve() / "data"
 ENDPOINTS, EVENTS = DATA / "api/client-server", DATA / "event-schemas/schema"
 MEDIA = "/_matrix/media/v3"
-# These endpoints need an issuer, an application service or a TURN server, which the shared nodes lack.
-NEEDS_SETTINGS = "/login/sso/|/appservice/.*/ping|/turnServer"
+# These endpoints need an issuer, an application service, a site or a TURN server, which the shared nodes lack.
+NEEDS_SETTINGS = "/login/sso/|/appservice/|/thirdparty/protocol/|/preview_url|/turnServer"
 # These endpoints always refuse, because addresses are changed through /v1.
 REFUSED = "POST .*(/requestToken|/3pid(/add|/bind|/delete)?)$"
 
@@ -260,6 +260,10 @@ def use_media(user):
         assert user.get(f"{prefix}/download/{file}") == user.get(f"{prefix}/download/{file}/cup.png") == PICTURE
         user.get(f"{prefix}/thumbnail/{file}", width=32, height=32)
         call(user, "GET", f"{prefix}/download/{SERVER}/unknown", status=404)
+    reserved = call(user, "POST", "/_matrix/media/v1/create", {})["content_uri"].removeprefix("mxc://")
+    call(user, "PUT", f"{MEDIA}/upload/{reserved}", PICTURE)
+    for path in ("user", "user/tea", "location", "location/tea"):
+        user.get(f"{CLIENT}/thirdparty/{path}", userid=user.id, alias=f"#tea:{SERVER}")
     return uri
 
 

@@ -133,8 +133,10 @@ impl<'a> LongPoll<'a> {
     /// Announces the user's presence.
     pub(super) fn announce(&self) {
         let service = self.call.service;
-        if self.call.param("set_presence") != Some("offline") {
-            service.announce_presence(self.user, None);
+        let wanted = self.call.param("set_presence");
+        if wanted != Some("offline") {
+            let client = super::presence::client(self.call, wanted == Some("unavailable"));
+            service.announce_client(self.user, Some(client), None);
         }
     }
 

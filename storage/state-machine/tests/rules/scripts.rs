@@ -122,7 +122,7 @@ scripts! {
     sessions
     shared_locks
     strangers
-    stays matrix_gate matrix_uploads migration migration_direct owners
+    stays matrix_gate matrix_media matrix_uploads migration migration_direct owners
     streaming
     suspensions
     threads

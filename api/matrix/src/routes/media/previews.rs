@@ -19,9 +19,9 @@ pub(crate) async fn get(call: &Call<'_>) -> Reply {
     let link = call
         .param("url")
         .ok_or_else(|| Error::bad_request("M_MISSING_PARAM", "`url` is missing"))?;
-    // Synapse answers 502. A proxy would take that for a fault of this node, and so would the alarms.
     let found = requested::get(call.service, call.context()?, user, link).await?;
-    let (preview, picture) = found.ok_or_else(|| Error::not_found("the link has no preview"))?;
+    let (preview, picture) =
+        found.ok_or_else(|| Error::new(StatusCode::BAD_GATEWAY, "M_UNKNOWN", "the link has no preview"))?;
     let mut body = json!({ "og:title": preview.title });
     for (name, text) in [("og:description", preview.description), ("og:site_name", preview.site)] {
         if let Some(text) = text {
