@@ -93,7 +93,7 @@ def alias_path(name):
 
 @pytest.fixture(scope="module")
 def nodes(tmp_path_factory):
-    with Nodes(tmp_path_factory.mktemp("services"), preview_allow=ALLOWED, sign_up="closed") as nodes:
+    with Nodes(tmp_path_factory.mktemp("services"), preview_allow=ALLOWED) as nodes:
         yield nodes
 
 
@@ -374,7 +374,14 @@ def test_clients_find_the_networks_users_and_open_rooms_of_a_bridge(service, ada
     assert (is_listed(), is_listed(third_party_instance_id=instance["instance_id"])) == (False, True)
     ok(service.bot.request("PUT", path, {"visibility": "private"}))
     assert not is_listed(include_all_networks=True)
-    assert User("", None, ada.url).request("GET", f"{CLIENT}/publicRooms").status_code == 401
+
+
+def test_profiles_and_the_directory_need_a_token_if_the_policy_hides_them_from_new_users(nodes, ada):
+    for find_users, public_rooms, status in [("shared_rooms", False, 401), ("all", True, 200)]:
+        rights = {"find_users": find_users, "public_rooms": public_rooms}
+        ok(nodes.root.request("PATCH", "/v1/policy", {"users": rights}))
+        for path in (f"profile/{ada.id}", "publicRooms"):
+            assert User("", None, ada.url).request("GET", f"{CLIENT}/{path}").status_code == status
 
 
 def test_a_link_gets_a_preview_only_with_the_setting_and_at_an_allowed_address(nodes, ada):
@@ -405,7 +412,7 @@ def test_a_service_is_asked_for_unknown_users_and_aliases_and_creates_them(servi
         return 200, {}
 
     service.server.respond = respond
-    assert User("", None, ada.url).request("GET", f"{CLIENT}/profile/{ben.id}").status_code == 401
+    assert User("", None, ada.url).request("GET", f"{CLIENT}/profile/{ben.id}").status_code == 404
     assert ada.request("GET", alias_path(unique("other"))).status_code == 404
     assert service.server.requests == []
     ok(ada.matrix.invite(ada.matrix.create_room(), ben))
