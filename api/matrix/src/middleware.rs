@@ -29,7 +29,7 @@ use crate::call::{Call, Reply};
 use crate::error::{Error, UNKNOWN_TOKEN};
 use crate::filter::EVENTS_MAX;
 use crate::routes::media::reservations;
-use crate::size;
+use crate::{oauth, size};
 
 /// The maximum size of a JSON body. An event is smaller, but account data and a new room may need this much.
 pub(crate) const BODY_BYTES_MAX: usize = 256 << 10;
@@ -80,7 +80,7 @@ pub(crate) async fn handle(app: &App, route: &str, endpoints: &[Endpoint], reque
         Ok(response) => response,
         Err(error) => {
             body::drain(body, declared_bytes, expects_continue).await;
-            error.into_response()
+            oauth::keep_signed_in(route, error.into_response())
         }
     };
     // No cookie identifies a caller, so every page may ask.

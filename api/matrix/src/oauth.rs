@@ -5,10 +5,11 @@ pub(crate) mod clients;
 pub(crate) mod consent;
 pub(crate) mod tokens;
 
-use axum::response::IntoResponse;
+use axum::body::Body;
+use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
-use http::{StatusCode, header};
+use http::{HeaderValue, StatusCode, header};
 use quorate_service::error::Cause;
 use quorate_service::replica::Level;
 use quorate_state_machine::engine::version::GetVersion;
@@ -52,6 +53,19 @@ pub(crate) async fn metadata(call: &Call<'_>) -> Reply {
 pub(crate) async fn keys(call: &Call<'_>) -> Reply {
     public_url(call)?;
     reply(json!({ "keys": [] }))
+}
+
+/// Turns a temporary error of the routes that renew a token into a 503 in plain text. Clients may sign out after a 4xx
+/// there, and matrix-js-sdk does so after any error in Matrix's form.
+pub(crate) fn keep_signed_in(route: &str, mut error: Response) -> Response {
+    let is_temporary = matches!(error.status().as_u16(), 408 | 429 | 500..);
+    if is_temporary && (route.ends_with("/oauth/token") || route.ends_with("/auth_metadata")) {
+        *error.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
+        *error.body_mut() = Body::from("this server is busy or unavailable: try again later");
+        let plain = HeaderValue::from_static("text/plain");
+        error.headers_mut().insert(header::CONTENT_TYPE, plain);
+    }
+    error
 }
 
 /// Returns the address of the chat page.
