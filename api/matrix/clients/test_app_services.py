@@ -332,7 +332,13 @@ def test_a_service_gets_the_receipts_typing_and_presence_of_its_rooms_only(nodes
         events = [event for request in service.transactions() for event in request.json.get("ephemeral", [])]
         return [event for event in events if event["type"] == kind]
 
+    def is_served():
+        status = {"presence": "online", "status_msg": token()}
+        ok(service.bot.request("PUT", f"{CLIENT}/presence/{service.bot.id}/status", status))
+        return got("m.presence")
+
     service.put({"receive_ephemeral": True})
+    until(is_served)
     other, room = ada.matrix.create_room(), ada.matrix.create_room()
     service.join(ada, room)
     ok(service.bot.matrix.send(room, "Tea?"))
@@ -345,9 +351,9 @@ def test_a_service_gets_the_receipts_typing_and_presence_of_its_rooms_only(nodes
     ada.sync()
     for place in (other, room):
         ok(ada.matrix.set_typing(place, True))
-    until(lambda: got("m.typing") and got("m.presence"))
+    until(lambda: got("m.typing") and ada.id in str(got("m.presence")))
     assert got("m.typing") == [{"type": "m.typing", "room_id": room.id, "content": {"user_ids": [ada.id]}}]
-    assert [event["sender"] for event in got("m.presence")] == [ada.id]
+    assert {event["sender"] for event in got("m.presence")} == {service.bot.id, ada.id}
     assert all(list(event["content"][message.event_id]) == ["m.read"] for event in got("m.receipt"))
 
 
