@@ -9,6 +9,7 @@ import time
 from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
@@ -22,6 +23,21 @@ SYNC_ROUNDS = 5
 DELIVERY_S_MAX = 30
 # The server gets this long to finish the work of the preparation, before CPU time is counted.
 SETTLE_S = 3
+SLIDING_SYNC = "/unstable/org.matrix.simplified_msc3575/sync"
+SCREEN_ROOMS = 20
+SCREEN_STATE = ["name", "avatar", "topic", "create", "encryption", "canonical_alias", "power_levels", "join_rules"]
+FIRST_SCREEN = {
+    "lists": {
+        "all": {
+            "ranges": [[0, SCREEN_ROOMS - 1]],
+            "timeline_limit": 1,
+            "required_state": [[f"m.room.{kind}", ""] for kind in SCREEN_STATE]
+            + [["m.room.member", key] for key in ("$LAZY", "$ME")],
+            "filters": {"not_room_types": ["m.space"]},
+        }
+    },
+    "extensions": {name: {"enabled": True} for name in ("to_device", "e2ee", "account_data", "receipts", "typing")},
+}
 
 
 class Failure(Exception):
@@ -38,7 +54,7 @@ class User:
 
     async def call(self, method: str, path: str, body: object = None, **query: str | int) -> Any:
         headers = {"authorization": f"Bearer {self.token}"} if self.token else {}
-        url = f"{self.url}/_matrix/client/v3{path}"
+        url = f"{self.url}/_matrix/client{'' if path == SLIDING_SYNC else '/v3'}{path}"
         async with self.http.request(method, url, json=body, params=query, headers=headers) as response:
             if response.status != 200:
                 raise Failure(f"{method} {path}: {response.status} {await response.text()}")
@@ -167,6 +183,40 @@ async def measure_syncs(http: aiohttp.ClientSession, options: argparse.Namespace
         print(f"{rooms} rooms: {median_us:.0f} µs of CPU time for a sync (median of {SYNC_ROUNDS} rounds)")
 
 
+def threads_ns(servers: list[psutil.Process]) -> Counter[str]:
+    """Returns the CPU time of each thread. Unlike `cpu_s`, it is exact enough for one request."""
+    times: Counter[str] = Counter()
+    for server in servers:
+        for process in [server, *server.children(recursive=True)]:
+            for file in Path(f"/proc/{process.pid}/task").glob("*/schedstat"):
+                with suppress(OSError):
+                    times[file.parent.name] = int(file.read_text().split()[0])
+    return times
+
+
+async def first_screen_ms(user: User, rooms: int, servers: list[psutil.Process]) -> float:
+    before = threads_ns(servers)
+    answer = await user.call("POST", SLIDING_SYNC, FIRST_SCREEN)
+    if (answer["lists"]["all"]["count"], len(answer["rooms"])) != (rooms, min(rooms, SCREEN_ROOMS)):
+        raise Failure(f"the first screen of {rooms} rooms has {len(answer['rooms'])}, and counts {answer['lists']}")
+    return (threads_ns(servers) - before).total() / 1e6
+
+
+async def measure_screens(http: aiohttp.ClientSession, options: argparse.Namespace) -> None:
+    users = [(await register(http, options.url), rooms) for _ in range(options.users) for rooms in options.rooms]
+    for user, rooms in users:
+        for made in range(0, rooms, SCREEN_ROOMS):
+            await asyncio.gather(*(user.create_room() for _ in range(min(SCREEN_ROOMS, rooms - made))))
+    await asyncio.sleep(SETTLE_S)
+
+    for name, rounds in [("first", 1), ("repeated", options.syncs)]:
+        costs_ms: dict[int, list[float]] = {rooms: [] for rooms in options.rooms}
+        for user, rooms in users * rounds:
+            costs_ms[rooms].append(await first_screen_ms(user, rooms, options.pid))
+        for rooms, costs in costs_ms.items():
+            print(f"{rooms} rooms, {name}: {statistics.median(costs):.2f} ms of CPU time (median of {len(costs)})")
+
+
 def positive(text: str) -> int:
     if int(text) < 1:
         raise ValueError
@@ -182,8 +232,8 @@ def running_process(text: str) -> psutil.Process:
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="matrix-load")
     commands = parser.add_subparsers(dest="command", required=True)
-    send, sync = commands.add_parser("send"), commands.add_parser("sync")
-    for command in (send, sync):
+    send, sync, screen = (commands.add_parser(name) for name in ("send", "sync", "screen"))
+    for command in (send, sync, screen):
         command.add_argument("url", type=lambda url: url.rstrip("/"))
         command.add_argument("pid", type=running_process, nargs="+")
     send.add_argument("--users", type=positive, default=50)
@@ -191,6 +241,9 @@ def parse_options() -> argparse.Namespace:
     send.add_argument("--seconds", type=positive, default=15)
     sync.add_argument("--rooms", type=positive, nargs="+", default=[20, 2000])
     sync.add_argument("--syncs", type=positive, default=2000)
+    screen.add_argument("--rooms", type=positive, nargs="+", default=[50, 5000])
+    screen.add_argument("--users", type=positive, default=3)
+    screen.add_argument("--syncs", type=positive, default=100)
     options = parser.parse_args()
     if options.command == "send" and (options.users % ROOM_MEMBERS or options.senders > options.users):
         send.error(f"--users must be a multiple of {ROOM_MEMBERS}, and at least --senders")
@@ -198,7 +251,7 @@ def parse_options() -> argparse.Namespace:
 
 
 async def main(options: argparse.Namespace) -> None:
-    measure = measure_sends if options.command == "send" else measure_syncs
+    measure = {"send": measure_sends, "sync": measure_syncs, "screen": measure_screens}[options.command]
     async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0)) as http:
         await measure(http, options)
 

@@ -191,6 +191,17 @@ def test_a_growing_window_brings_only_the_further_rooms_and_does_not_wait(ada):
     assert connection.wait()["rooms"].keys() == {old, middle}
 
 
+def test_a_window_ends_among_rooms_that_have_changed_at_once(ada):
+    rooms = {ada.matrix.create_room().id for _ in range(3)}
+    ok(ada.request("PUT", f"{CLIENT}/profile/{ada.id}/displayname", {"displayname": unique("Ada")}))
+    connection, sent = Connection(ada), []
+    for size in (1, 2, 3):
+        connection.request["lists"] = {"all": window(size)}
+        sent += connection.sync()["rooms"]
+        assert len(sent) == size
+    assert set(sent) == rooms
+
+
 def test_a_room_has_what_a_list_of_rooms_shows(ada, bob):
     room = ada.matrix.create_room()
     ada.add(room, bob)
@@ -377,3 +388,5 @@ def test_typing_begins_and_ends(ada, bob):
         ok(bob.matrix.set_typing(room, bool(typists)))
         event = {"type": "m.typing", "content": {"user_ids": typists}}
         until(lambda event=event: connection.wait()["extensions"]["typing"]["rooms"] == {room.id: event})
+        first = ok(ada.request("POST", SYNC, connection.request))["extensions"]["typing"]["rooms"]
+        assert first == ({room.id: event} if typists else {})

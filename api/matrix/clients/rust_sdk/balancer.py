@@ -32,6 +32,7 @@ class Handler(BaseHTTPRequestHandler):
                 break
             self.server.answers.append(response)
             break
+        self.server.before_answer(response)
         # The SDK abandons a sync when it wants other rooms.
         with suppress(ConnectionError):
             self.send_response(response.status_code)
@@ -52,6 +53,7 @@ class Balancer(ThreadingHTTPServer):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
         self.url, self.turns, self.answers = f"http://127.0.0.1:{self.server_port}", itertools.count(), []
+        self.before_answer = lambda _response: None
 
 
 @contextmanager

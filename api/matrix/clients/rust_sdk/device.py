@@ -95,7 +95,11 @@ class Device:
     @classmethod
     async def sign_in(cls, url, name, folder):
         self = cls()
-        builder = sdk.ClientBuilder().homeserver_url(url).session_paths(str(folder / "data"), str(folder / "cache"))
+        builder = sdk.ClientBuilder().homeserver_url(url)
+        if folder:
+            builder = builder.session_paths(str(folder / "data"), str(folder / "cache"))
+        else:
+            builder = builder.in_memory_store()
         builder = builder.sliding_sync_version_builder(sdk.SlidingSyncVersionBuilder.DISCOVER_NATIVE)
         self.client = await builder.auto_enable_cross_signing(True).auto_enable_backups(True).build()
         await self.client.login(name, PASSWORD, "Phone", None)

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import socket
+import threading
 from urllib.parse import urlsplit
 
 import matrix_sdk_python as sdk
@@ -44,8 +45,8 @@ async def sign_in(proxy, tmp_path):
         await until(lambda url=url: User("", None, url).request("GET", f"{CLIENT}/login").is_success)
     devices = []
 
-    async def sign_in(user):
-        devices.append(await Device.sign_in(proxy.url, user.name, tmp_path / unique("device")))
+    async def sign_in(user, in_memory=False):
+        devices.append(await Device.sign_in(proxy.url, user.name, None if in_memory else tmp_path / unique("device")))
         return devices[-1]
 
     yield sign_in
@@ -134,6 +135,35 @@ async def test_the_room_list_grows_and_follows_messages_invitations_and_kicks(pr
         await (await phone.accept(room.id)).say("Thank you.")
         ok(api.kick(room, ada))
         await until(lambda title=title: title not in phone.room_names())
+
+
+@pytest.mark.parametrize("in_memory", [False, True])
+async def test_a_send_is_answered_before_the_echo_of_the_previous_one(proxy, sign_in, in_memory):
+    ada = register(proxy, "ada")
+    room = ada.matrix.create_room()
+    chat = await (await sign_in(ada, in_memory)).open(room.id)
+    synced, released = [], threading.Event()
+
+    def hold_first_echo(answer):
+        if b"room_subscriptions" in answer.request.content:
+            events = answer.json().get("rooms", {}).get(room.id, {}).get("timeline", [])
+            synced.extend(event["content"]["body"] for event in events if "body" in event["content"])
+            if "one" in synced:
+                released.wait(support.WAIT_S)
+
+    proxy.before_answer = hold_first_echo
+    ok(ada.matrix.send(room, "begin"))
+    await until(lambda: (synced, chat.texts()), (["begin"], ["begin"]))
+    await chat.say("one")
+    await until(lambda: "one" in synced)
+    await chat.say("two")
+    released.set()
+    ok(ada.matrix.send(room, "end"))
+    await until(lambda: chat.texts()[-1:], ["end"])
+    assert synced == ["begin", "one", "two", "end"]
+    # The SDK moves a sent event to the end when its echo arrives. Its store in memory keeps the old places of the later
+    # events (`RemoveItem` in `RelationalLinkedChunk`), so the next echo removes the wrong one. Synapse gets the same.
+    assert chat.texts() == (["begin", "two", "two", "end"] if in_memory else synced)
 
 
 async def encrypted_chat(ada, bob):
