@@ -67,7 +67,7 @@ export function App(): VNode {
     // The key makes everything render again when the language changes.
     <div key={language.value} class="page">
       {"link" in route && (isSignedIn || (!isResuming && route.page !== "confirm-email")) ? (
-        <Setup {...route} />
+        <Setup {...route} notice={problem === t.signedOut ? "" : problem} />
       ) : isSignedIn ? (
         <Main route={route} />
       ) : isResuming || isRefused ? (

@@ -32,8 +32,17 @@ function signUpReason(error: unknown): string {
   }
 }
 
-export function SignIn({ notice }: { notice: string }): VNode {
-  const [isNew, setIsNew] = useState(false);
+interface Properties {
+  notice: string;
+  welcome?: string;
+  /** Begins with the form for signing up, unless sign-up is closed. */
+  wantsAccount?: boolean | undefined;
+  /** A further way to get in. */
+  children?: VNode;
+}
+
+export function SignIn({ notice, welcome = t.welcome, wantsAccount = false, children }: Properties): VNode {
+  const [choseNew, setIsNew] = useState<boolean>();
   const [isBusy, setIsBusy] = useState(false);
   const [problem, setProblem] = useState(notice);
   const methods = useMethods((error) => {
@@ -41,6 +50,7 @@ export function SignIn({ notice }: { notice: string }): VNode {
       setProblem(t.underPath);
     }
   });
+  const isNew = choseNew ?? (wantsAccount && methods?.sign_up === true);
   // The name and the password of a user who must still show a second factor.
   const [typed, setTyped] = useState<Typed>();
 
@@ -93,7 +103,7 @@ export function SignIn({ notice }: { notice: string }): VNode {
       <form key={typed ? "code" : "password"} onSubmit={submit}>
         <img src="page/icon.svg" alt="" width="56" height="56" />
         <h1>Quorate</h1>
-        <p>{typed ? t.secondFactorNeeded : t.welcome}</p>
+        <p>{typed ? t.secondFactorNeeded : welcome}</p>
         {isFirstStep
           && methods?.issuers.map((issuer) => (
             <button
@@ -142,7 +152,7 @@ export function SignIn({ notice }: { notice: string }): VNode {
             {typed ? t.usePasskey : t.signInWithPasskey}
           </button>
         )}
-        {typed && <PasskeyAddress methods={methods} />}
+        {typed ? <PasskeyAddress methods={methods} /> : children}
         {(!isFirstStep || methods?.sign_up !== false) && (
           <p>
             {!typed && `${isNew ? t.hasAccount : t.noAccount} `}

@@ -19,20 +19,26 @@ import { codeOf, links } from "./requests.js";
 import { inviteTexts } from "./texts.js";
 
 /** Also removes the token from the tab's history. */
-function leave(): void {
-  replace({ page: "home" });
+function openChat(room?: string): void {
+  replace(room === undefined ? { page: "home" } : { page: "room", room });
 }
 
-export function JoinView({ link }: { link: string }): VNode {
+/** `leave` gets the first room that the link has given, if any. */
+export function JoinView({ link, leave = openChat }: { link: string; leave?: typeof openChat }): VNode {
   // Mail programs may add a full stop or a bracket to a link.
   const token = /^\w*/.exec(link)?.[0] ?? "";
   const loaded = useLoaded(() => links.preview(token));
   const texts = inviteTexts();
   if (loaded.value) {
-    return <Join token={token} invite={loaded.value} />;
+    return <Join token={token} invite={loaded.value} leave={leave} />;
   }
   return codeOf(loaded.error) === "not_found" ? (
-    <Card title={setupTexts().refused} onSubmit={leave}>
+    <Card
+      title={setupTexts().refused}
+      onSubmit={() => {
+        leave();
+      }}
+    >
       <p>{texts.ended}</p>
       <button class="qr-main" type="submit">
         {chat.me ? t.back : t.signIn}
@@ -45,7 +51,7 @@ export function JoinView({ link }: { link: string }): VNode {
   );
 }
 
-function Join({ token, invite }: { token: string; invite: InvitePreview }): VNode {
+function Join({ token, invite, leave }: { token: string; invite: InvitePreview; leave: typeof openChat }): VNode {
   useStore(chat);
   const texts = inviteTexts();
   const [signsIn, setSignsIn] = useState(invite.has_account);
@@ -75,8 +81,7 @@ function Join({ token, invite }: { token: string; invite: InvitePreview }): VNod
     setRunning(kind);
     work.then(
       () => {
-        const room = invite.rooms.find((name) => chat.room(name));
-        replace(room === undefined ? { page: "home" } : { page: "room", room });
+        leave(invite.rooms.find((name) => chat.room(name)));
       },
       (error: unknown) => {
         setProblem(refusalOf(error));
@@ -96,13 +101,16 @@ function Join({ token, invite }: { token: string; invite: InvitePreview }): VNod
       run("sign-up", signUp(user, password, fieldValue(form, "name").trim() || undefined));
     }
   };
+  const cancel = () => {
+    leave();
+  };
   const signOut = () => {
     clearTyped();
     void runAction(() => chat.signOut());
   };
 
   if (me && (invite.user !== undefined || invite.rooms.length === 0)) {
-    return <SignedIn onStay={leave} />;
+    return <SignedIn onStay={cancel} />;
   }
   if (!me && signsIn) {
     return <SignIn notice={invite.has_account ? texts.hasAccount : ""} />;
@@ -148,7 +156,7 @@ function Join({ token, invite }: { token: string; invite: InvitePreview }): VNod
           <button type="button" onClick={signOut}>
             {setupTexts().signOut}
           </button>
-          <button type="button" onClick={leave}>
+          <button type="button" onClick={cancel}>
             {t.cancel}
           </button>
         </>

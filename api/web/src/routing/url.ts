@@ -23,6 +23,8 @@ export type Route =
   /** A link that sets a password. Without `USER:TOKEN` in `link`, the form asks for both. */
   | { page: "password"; link: string }
   | { page: "invite" | "confirm-email" | "unsubscribe"; link: string }
+  /** What a Matrix app opens. `link` is the query of its request. */
+  | { page: "authorize" | "account"; link: string }
   | { page: "admin"; section: AdminSection }
   | { page: "mentions" }
   | { page: "saved" }
@@ -40,6 +42,8 @@ export function hrefOf(route: Route): string {
     case "invite":
     case "confirm-email":
     case "unsubscribe":
+    case "authorize":
+    case "account":
       return `#${route.page}=${route.link}`;
     case "admin":
       return `#/admin/${route.section}`;
@@ -59,7 +63,7 @@ export function hrefOf(route: Route): string {
 }
 
 export function parseRoute(hash: string): Route {
-  for (const page of ["setup", "password", "invite", "confirm-email", "unsubscribe"] as const) {
+  for (const page of ["setup", "password", "invite", "confirm-email", "unsubscribe", "authorize", "account"] as const) {
     if (hash.startsWith(`#${page}`)) {
       return { page, link: hash.slice(`#${page}=`.length) };
     }

@@ -7,7 +7,7 @@ import { setupTexts } from "./texts.js";
 
 export function Card(props: {
   title: string;
-  onSubmit: (form: HTMLFormElement) => void;
+  onSubmit?: (form: HTMLFormElement) => void;
   children: ComponentChildren;
 }): VNode {
   const form = useRef<HTMLFormElement>(null);
@@ -23,7 +23,7 @@ export function Card(props: {
         ref={form}
         onSubmit={(event) => {
           event.preventDefault();
-          props.onSubmit(event.currentTarget);
+          props.onSubmit?.(event.currentTarget);
         }}
       >
         <img src="page/icon.svg" alt="" width="56" height="56" />

@@ -8,7 +8,7 @@ import type { Route } from "../routing/route.js";
 import { t } from "../texts.js";
 import type * as view from "./view.js";
 
-export function Setup({ page, link }: Extract<Route, { link: string }>): VNode {
+export function Setup({ page, link, notice }: Extract<Route, { link: string }> & { notice: string }): VNode {
   const [loaded, setLoaded] = useState<typeof view | "failed">();
   useEffect(() => {
     import("./view.js").then(setLoaded, () => {
@@ -22,8 +22,10 @@ export function Setup({ page, link }: Extract<Route, { link: string }>): VNode {
       invite: loaded.JoinView,
       "confirm-email": loaded.ConfirmView,
       unsubscribe: loaded.UnsubscribeView,
+      authorize: loaded.ConsentView,
+      account: loaded.AccountView,
     }[page];
-    return <View key={link} link={link} />;
+    return <View key={link} link={link} notice={notice} />;
   }
   return (
     <main class="empty">

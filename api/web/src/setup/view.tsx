@@ -14,6 +14,8 @@ import { setupTexts } from "./texts.js";
 
 export { JoinView } from "../invites/join.js";
 export { ConfirmView, ForgotView, UnsubscribeView } from "../mail/cards.js";
+export { AccountView } from "../oauth/account.js";
+export { ConsentView } from "../oauth/consent.js";
 export { PasswordView } from "./password.js";
 
 /** It is kept outside the components, because a change of the language replaces them. */

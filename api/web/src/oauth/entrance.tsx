@@ -1,0 +1,64 @@
+import { fieldValue, useStore } from "@quorate/react/internal";
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { SignIn } from "../account/sign-in.js";
+import { chat } from "../chat.js";
+import { JoinView } from "../invites/join.js";
+import { Card } from "../setup/card.js";
+import { t } from "../texts.js";
+import { oauthTexts } from "./texts.js";
+
+/** Shows its child to a signed-in user. Others sign in, sign up or use an invite link first, at the same address. */
+export function Entrance(props: { notice: string; wantsAccount?: boolean; children: VNode }): VNode {
+  useStore(chat);
+  const texts = oauthTexts();
+  // The token of the invite link. It is empty while the form asks for it.
+  const [invite, setInvite] = useState<string>();
+  const [problem, setProblem] = useState("");
+  const leave = () => {
+    setInvite(undefined);
+  };
+  if (invite) {
+    return <JoinView link={invite} leave={leave} />;
+  }
+  if (chat.me) {
+    return props.children;
+  }
+  if (invite === undefined) {
+    return (
+      <SignIn notice={props.notice} welcome={texts.signInFirst} wantsAccount={props.wantsAccount}>
+        <button
+          type="button"
+          onClick={() => {
+            setInvite("");
+          }}
+        >
+          {texts.haveInvite}
+        </button>
+      </SignIn>
+    );
+  }
+  const submit = (form: HTMLFormElement) => {
+    const token = /qil_\w+/.exec(fieldValue(form, "link"))?.[0] ?? "";
+    setProblem(token ? "" : texts.noInvite);
+    setInvite(token);
+  };
+  return (
+    <Card title={texts.inviteTitle} onSubmit={submit}>
+      <p>{texts.pasteInvite}</p>
+      <label>
+        {texts.inviteLink}
+        <input name="link" required autocomplete="off" autocapitalize="none" spellcheck={false} />
+      </label>
+      <p class="qr-problem" role="alert">
+        {problem}
+      </p>
+      <button class="qr-main" type="submit">
+        {texts.next}
+      </button>
+      <button type="button" onClick={leave}>
+        {t.back}
+      </button>
+    </Card>
+  );
+}

@@ -1,0 +1,26 @@
+import { QuorateError } from "@quorate/client";
+import { chat } from "../chat.js";
+
+/** A node waits up to 20 s for a leader by itself. */
+const WAIT_MS_MAX = 30_000;
+
+/** Calls a path below `/_matrix` with the page's session, at the address that the app uses too. */
+export async function matrix<T>(method: "GET" | "POST", path: string): Promise<T> {
+  const token = chat.quorate.session?.token;
+  let response: Response;
+  let body: { error?: string; error_description?: string; cause?: string };
+  try {
+    const headers: HeadersInit = token === undefined ? {} : { authorization: `Bearer ${token}` };
+    response = await fetch(`/_matrix/${path}`, { method, headers, signal: AbortSignal.timeout(WAIT_MS_MAX) });
+    body = (await response.json()) as typeof body;
+  } catch (error) {
+    throw new QuorateError({ detail: String(error) });
+  }
+  const { ok, status } = response;
+  if (ok) {
+    return body as T;
+  }
+  const detail = body.error_description ?? body.error ?? "";
+  const refusal = { code: "invalid", retryable: false, cause: body.cause } as const;
+  throw new QuorateError({ status, detail, ...(status < 500 && refusal) });
+}

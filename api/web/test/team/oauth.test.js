@@ -1,0 +1,101 @@
+// A Matrix app signs in by OAuth 2.0 through the page.
+
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { test } from "node:test";
+import { URLSearchParams } from "node:url";
+import { LONG } from "../../../sdk/typescript/test/until.js";
+import { openPage, startBrowser, until } from "../browser.js";
+import { startCluster } from "../client.js";
+import { PHONE, checkAppearance } from "../fixture.js";
+import { startPageProxy } from "../page-proxy.js";
+
+const [password, code_verifier, redirect_uri] = ["correct horse", "v".repeat(43), "https://app.example/back"];
+
+test("new people make an account for an app, and manage its device on the account page", LONG, async (t) => {
+  const proxy = await startPageProxy();
+  t.after(() => proxy.close());
+  const cluster = await startCluster({ nodes: 1, settings: ["--public-url", proxy.url] });
+  t.after(() => cluster.stop());
+  const browser = await startBrowser();
+  t.after(() => browser.close());
+  proxy.at(cluster.urls[0], []);
+  await cluster.root.post("/v1/matrix", { body: { server_name: "localhost" } });
+  await until(async () => (await fetch(`${proxy.url}/_matrix/client/v1/auth_metadata`)).ok, "OAuth is offered");
+
+  const oauth = `${proxy.url}/_matrix/oauth`;
+  const post = async (path, body) => (await fetch(`${oauth}/${path}`, { method: "POST", body })).json();
+  const client = { client_name: "Tea", client_uri: "https://app.example", redirect_uris: [redirect_uri] };
+  const { client_id } = await post("register", JSON.stringify(client));
+  const authorize = `${oauth}/authorize?${new URLSearchParams({
+    client_id,
+    redirect_uri,
+    response_type: "code",
+    scope: "urn:matrix:client:api:* urn:matrix:client:device:PHONE",
+    code_challenge: createHash("sha256").update(code_verifier).digest("base64url"),
+    code_challenge_method: "S256",
+  })}`;
+  const page = await openPage(browser, authorize, { viewport: PHONE.viewport });
+  await page.route(`${redirect_uri}*`, (route) => route.fulfill({ body: "the app" }));
+  const click = (name) => page.getByRole("button", { name, exact: true }).click();
+  const heading = (name) => page.getByRole("heading", { name }).waitFor();
+  const answer = async (button) => {
+    await click(button);
+    await page.waitForURL(`${redirect_uri}*`);
+    return Object.fromEntries(new URL(page.url()).searchParams);
+  };
+
+  const invite = await cluster.root.post("/v1/invite-links", { body: {} });
+  await click("I have an invite link");
+  await page.getByLabel("Invite link").fill(`${proxy.url}/#invite=${invite.token}`);
+  await click("Continue");
+  await page.getByLabel("User name").fill("ada");
+  await page.locator("[name=password]").fill(password);
+  await click("Join");
+  await page.getByText("Access goes to: app.example").waitFor();
+  await checkAppearance(page, "oauth-consent");
+  const form = { grant_type: "authorization_code", client_id, redirect_uri, code_verifier, ...(await answer("Allow")) };
+  const headers = { authorization: `Bearer ${(await post("token", new URLSearchParams(form))).access_token}` };
+  const asApp = async (path, options) => fetch(`${proxy.url}/_matrix/client/v3/${path}`, { headers, ...options });
+  assert.equal((await (await asApp("account/whoami")).json()).user_id, "@ada:localhost");
+
+  // The same app is asked about again.
+  await page.goto(authorize);
+  assert.equal((await answer("Cancel")).error, "access_denied");
+
+  const upload = (key) => {
+    const master_key = { user_id: "@ada:localhost", usage: ["master"], keys: { [`ed25519:${key}`]: key } };
+    return asApp("keys/device_signing/upload", { method: "POST", body: JSON.stringify({ master_key }) });
+  };
+  await upload("old");
+  await page.goto((await (await upload("new")).json()).params["m.oauth"].url);
+  // A node gives this answer when the session is five minutes old.
+  const stale = { status: 403, json: { cause: "confirmation" } };
+  await page.route(`${oauth}/account?*`, (route) => route.fulfill(stale), { times: 1 });
+  await click("Allow");
+  await page.getByLabel("Password").fill(password);
+  await checkAppearance(page, "oauth-confirm");
+  await click("Confirm");
+  await heading("Done");
+  assert.equal((await upload("new")).status, 200);
+
+  await page.goto(`${oauth}/account?action=org.matrix.devices_list`);
+  await page.getByText("PHONE").waitFor();
+  await checkAppearance(page, "oauth-account");
+  await click("Remove: Tea PHONE");
+  await click("Remove device");
+  await heading("Done");
+  assert.equal((await asApp("account/whoami")).status, 401);
+
+  await page.goto(`${oauth}/account?action=org.matrix.account_deactivate`);
+  await page.getByLabel("Type your user name").fill("ada");
+  await click("Delete account");
+  await heading("Your account is deleted");
+
+  await page.goto(`${authorize}&prompt=create`);
+  await page.locator("[autocomplete=new-password]").fill(password);
+  await page.getByLabel("User name").fill("bob");
+  await page.keyboard.press("Enter");
+  await page.getByText("You are signed in as “bob”").waitFor();
+  assert.deepEqual(page.problems, []);
+});
