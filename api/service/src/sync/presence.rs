@@ -150,6 +150,7 @@ struct Watcher {
 /// One user whose presence a listener watches.
 struct Watched {
     listener: UserId,
+    caller: Option<Caller>,
     user: UserId,
     name: String,
     /// Set once the user has blocked the listener, to whom the user then appears offline.
@@ -276,12 +277,24 @@ impl Presence {
 
     /// Subscribes the listener to the presence changes of these users.
     pub fn watch(self: &Arc<Self>, listener: UserId, people: Vec<(UserId, String)>) -> Watch {
+        self.watch_as(listener, None, people)
+    }
+
+    /// Like [`Self::watch`], with the rights of the listener's session.
+    #[doc(hidden)]
+    pub fn watch_as(
+        self: &Arc<Self>,
+        listener: UserId,
+        caller: Option<&Caller>,
+        people: Vec<(UserId, String)>,
+    ) -> Watch {
         let mut known = self.lock();
         let watch = known.next_watch;
         known.next_watch += 1;
         let start_watching = |(user, name)| {
             let watched = Arc::new(Watched {
                 listener,
+                caller: caller.cloned(),
                 user,
                 name,
                 is_hidden: AtomicBool::new(false),
@@ -447,8 +460,8 @@ impl Service {
 
     /// Drops the changes that their listeners may no longer see. The first one of a user becomes "offline" instead.
     async fn withhold_from_blocked(&self, changes: Vec<PresenceChange>) -> Vec<PresenceChange> {
-        let pair = |change: &PresenceChange| (change.watched.listener, change.watched.user);
-        let query = CheckWatchers::new(changes.iter().map(pair).collect());
+        let watch = |it: &PresenceChange| (it.watched.listener, it.watched.caller.clone(), it.watched.user);
+        let query = CheckWatchers::with_callers(changes.iter().map(watch).collect());
         let options = ReadOptions {
             deadline: Instant::now() + self.limits.request_timeout,
             level: Level::Local,

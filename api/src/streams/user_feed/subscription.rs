@@ -137,7 +137,7 @@ impl Subscription {
             watches,
             extras,
         } = start;
-        let watch = (!watches.is_empty()).then(|| app.presence.watch(user, watches));
+        let watch = (!watches.is_empty()).then(|| app.presence.watch_as(user, Some(&caller), watches));
         let mut this = Self {
             app,
             caller,

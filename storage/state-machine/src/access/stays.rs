@@ -9,7 +9,6 @@ use std::ops::Range;
 use crate::access::event_ids::Point;
 use crate::access::history::Stay;
 use crate::engine::prelude::*;
-use crate::entity::UserRole;
 
 /// The maximum number of stays of one user in one room. Beyond it, the oldest is forgotten.
 const STAYS_MAX: usize = 100;
@@ -76,12 +75,16 @@ impl History {
         }
     }
 
-    /// Like [`Self::of`], where only the ids are known.
-    pub(crate) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: RoomId) -> Result<Self, Fatal> {
-        let history = Self::of_member(read, user, room)?;
-        let is_admin = |row: UserRow| row.role.0 == UserRole::Admin;
-        let is_whole = history.is_whole() || read.row(at::User { user })?.is_some_and(is_admin);
-        Ok(if is_whole { Self::UNRESTRICTED } else { history })
+    /// Like [`Self::of`], where only the room's id is known.
+    pub(crate) fn of_caller<V: View + ?Sized>(
+        read: &Reader<'_, V>,
+        who: &AuthenticatedCaller,
+        room: RoomId,
+    ) -> Result<Self, Fatal> {
+        match who.is_admin() {
+            true => Ok(Self::UNRESTRICTED),
+            false => Self::of_member(read, who.id, room),
+        }
     }
 
     /// Returns a member's history without an admin's rights.

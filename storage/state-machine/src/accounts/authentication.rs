@@ -1,10 +1,11 @@
 //! Finds the user behind a request, and gives them their rights.
 
+use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::refresh;
 use crate::accounts::{confirmation, suspensions};
 use crate::engine::command::Caller;
 use crate::engine::prelude::*;
-use crate::engine::version::FEEDS;
+use crate::engine::version::{FEEDS, STAYS};
 use crate::entity::UserRole;
 use crate::{names, policy};
 
@@ -73,8 +74,33 @@ impl<V: View + ?Sized> Reader<'_, V> {
         })
     }
 
-    /// Like [`Self::caller_of`], by id. `None` if the user was deleted or is suspended.
+    /// Returns the caller for work that is done for a user without a request. An admin has a plain user's rights there.
+    /// `None` if the user was deleted or is suspended.
     pub(crate) fn caller_by_id(&self, user: UserId, now_ms: u64) -> Result<Option<AuthenticatedCaller>, Fatal> {
+        let Some(row) = self.row(at::User { user })?.filter(UserRow::may_act) else {
+            return Ok(None);
+        };
+        let mut user = ResolvedUser::of(user, row);
+        if user.role == UserRole::Admin {
+            user.role = UserRole::User;
+        }
+        self.caller_of(user, now_ms).map(Some)
+    }
+
+    /// Returns whether the caller may set up something that later acts with the account's role, such as a hook.
+    pub(crate) fn may_delegate(&self, who: &AuthenticatedCaller) -> Result<bool, Fatal> {
+        Ok(who.is_admin() || self.version()? < STAYS || self.user(who.id)?.role.0 == who.role)
+    }
+
+    pub(crate) fn check_may_delegate(&self, who: &AuthenticatedCaller) -> Result<(), Stop> {
+        match self.may_delegate(who)? {
+            true => Ok(()),
+            false => Err(AccountRefusal::SessionLacksRole.into()),
+        }
+    }
+
+    /// Like [`Self::caller_by_id`], with the account's role. What acts with it must have passed [`Self::may_delegate`].
+    pub(crate) fn delegate_of(&self, user: UserId, now_ms: u64) -> Result<Option<AuthenticatedCaller>, Fatal> {
         let row = self.row(at::User { user })?.filter(UserRow::may_act);
         row.map(|row| self.caller_of(ResolvedUser::of(user, row), now_ms))
             .transpose()

@@ -2,6 +2,7 @@
 
 use crate::accounts::blocks;
 use crate::accounts::users::FindUsers;
+use crate::engine::command::Caller;
 use crate::engine::prelude::*;
 use crate::entity::User;
 use crate::policy::enforce;
@@ -43,11 +44,17 @@ impl TypedQuery for FindWatchable {
 /// node asks before it reports changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct CheckWatchers(Vec<(UserId, UserId)>);
+pub struct CheckWatchers(Vec<(UserId, Option<Caller>, UserId)>);
 
 impl CheckWatchers {
     pub fn new(pairs: Vec<(UserId, UserId)>) -> Self {
-        Self(pairs)
+        Self(pairs.into_iter().map(|(watcher, user)| (watcher, None, user)).collect())
+    }
+
+    /// Only a watcher who comes with their caller can have an admin's rights.
+    #[doc(hidden)]
+    pub fn with_callers(watches: Vec<(UserId, Option<Caller>, UserId)>) -> Self {
+        Self(watches)
     }
 }
 
@@ -64,9 +71,13 @@ impl TypedQuery for CheckWatchers {
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<bool>, Stop> {
         PrivilegedAction::Notify.only_if(who.is_root())?;
-        let allowed = self.0.iter().map(|&(watcher, user)| {
-            Ok(match read.caller_by_id(watcher, who.now_ms)? {
-                Some(watcher) => enforce::may_find(read, &watcher, user)? && is_not_blocked(read, &watcher, user)?,
+        let allowed = self.0.iter().map(|(id, caller, user)| {
+            let Some(watcher) = read.caller_by_id(*id, who.now_ms)? else {
+                return Ok(false);
+            };
+            Ok(match caller {
+                _ if enforce::may_find(read, &watcher, *user)? && is_not_blocked(read, &watcher, *user)? => true,
+                Some(caller) => split_fatal(read.authenticate(caller, who.now_ms))?.is_ok_and(|it| it.is_admin()),
                 None => false,
             })
         });

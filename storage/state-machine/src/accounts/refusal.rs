@@ -46,6 +46,8 @@ pub enum AccountRefusal {
     #[doc(hidden)]
     InviteeHasAccount,
     #[doc(hidden)]
+    SessionLacksRole,
+    #[doc(hidden)]
     Mail(MailRefusal),
     #[doc(hidden)]
     OnlyInPage,
@@ -59,7 +61,7 @@ impl AccountRefusal {
             }
             Self::TooManyGuesses { .. } => Code::RateLimited,
             Self::Mail(refusal) => refusal.code(),
-            Self::MayNotInvite => Code::Forbidden,
+            Self::MayNotInvite | Self::SessionLacksRole => Code::Forbidden,
             Self::NoInviteLink => Code::NotFound,
             Self::InviteToDirectRoom | Self::TooManyInviteLinks => Code::Conflict,
             Self::InviteeHasAccount => Code::AlreadyExists,
@@ -107,6 +109,9 @@ impl AccountRefusal {
             }
             Self::AdminNeedsFactor => {
                 "the policy gives you an admin's rights only with a second factor: add one, or confirm it in this session"
+            }
+            Self::SessionLacksRole => {
+                "this needs a session with your account's role: sign in directly, with your second factor"
             }
             Self::PasskeyNeedsPassword => "an admin has removed this user's password, so no passkey signs in",
             Self::OldPasswordNeeded => {

@@ -110,6 +110,7 @@ impl Queue {
         if !is_own && !who.may_use_bus() {
             return Err(bots::refusal(read, who, self)?);
         }
+        read.check_may_delegate(who)?;
         Ok(row)
     }
 }
@@ -139,7 +140,7 @@ impl QueueRow {
     pub(crate) fn viewer<V: View + ?Sized>(&self, read: &Reader<'_, V>) -> Result<Option<UserId>, Fatal> {
         match self.maker() {
             Some(user) if user != UserId::ROOT => {
-                let reads_all = read.caller_by_id(user, 0)?.is_some_and(|who| who.may_use_bus());
+                let reads_all = read.delegate_of(user, 0)?.is_some_and(|who| who.may_use_bus());
                 Ok((!reads_all).then_some(user))
             }
             _ => Ok(None),

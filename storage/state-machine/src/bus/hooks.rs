@@ -86,6 +86,7 @@ impl Rules for PutHook {
             }
             _ => who.check_bus()?,
         }
+        read.check_may_delegate(who)?;
         // Replace the secret when taking over a room owner's hook, because that owner knows the old secret.
         if let Some(hook) = old.as_ref().and_then(|old| old.hook.as_ref())
             && (hook.maker == who.id || has_permission(&read, hook.maker, None)?)
@@ -175,7 +176,7 @@ fn has_permission<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Op
     if user == UserId::ROOT {
         return Ok(true);
     }
-    let Some(who) = read.caller_by_id(user, 0)? else {
+    let Some(who) = read.delegate_of(user, 0)? else {
         return Ok(false);
     };
     Ok(match room {

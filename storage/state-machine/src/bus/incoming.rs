@@ -57,6 +57,7 @@ impl Rules for AddIncoming {
         let Self { name, token, .. } = self;
         let (read, who) = (context.read(), &context.caller);
         let room = allowed_room(&read, who, &self.room)?;
+        read.check_may_delegate(who)?;
         let (sender, user) = match self.sender.filter(|sender| *sender != who.name) {
             None => (who.id, who.name.clone()),
             Some(_) if !who.is_admin() => return Err(PrivilegedAction::SendForOthers.into()),

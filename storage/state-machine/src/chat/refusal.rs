@@ -44,8 +44,6 @@ pub enum ChatRefusal {
     #[doc(hidden)]
     ArchiveForbidden,
     #[doc(hidden)]
-    ScheduleForbidden,
-    #[doc(hidden)]
     NotScheduled,
     #[doc(hidden)]
     AlreadySent,
@@ -71,7 +69,7 @@ impl ChatRefusal {
                 Code::Forbidden
             }
             Self::UnknownRecipient { .. } => Code::Invalid,
-            Self::Archived | Self::ArchiveForbidden | Self::ScheduleForbidden => Code::Forbidden,
+            Self::Archived | Self::ArchiveForbidden => Code::Forbidden,
             Self::NotScheduled => Code::NotFound,
             Self::AlreadySent | Self::TooManyScheduled => Code::Conflict,
             Self::SendTimeOutOfRange => Code::Invalid,
@@ -115,7 +113,6 @@ impl ChatRefusal {
             }
             Self::Archived => "the room is archived: an owner can unarchive it".to_owned(),
             Self::ArchiveForbidden => "only owners may archive or unarchive a room".to_owned(),
-            Self::ScheduleForbidden => "an admin needs a second factor to schedule a message".to_owned(),
             Self::NotScheduled => "there is no such scheduled message: it may have been sent".to_owned(),
             Self::AlreadySent => "a message with this name was already sent to the room".to_owned(),
             Self::TooManyScheduled => "a user may have 100 scheduled messages with 512 KiB in all".to_owned(),

@@ -255,7 +255,7 @@ impl TypedQuery for ListRooms {
             let Some(row) = read.row(at::Room { room })? else {
                 return Ok(None);
             };
-            let tail = History::of_user(read, user, room)?.apply_to(read.tail(room)?);
+            let tail = History::of_caller(read, who, room)?.apply_to(read.tail(room)?);
             Ok(Some(row.entity(room, &tail)))
         };
         Ok(list(read, group, after, self.limit, room, |last| last.room.clone())?)

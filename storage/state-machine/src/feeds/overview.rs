@@ -26,16 +26,18 @@ pub struct Summary {
 pub(crate) fn summary<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
-    user: UserId,
-    name: &str,
+    who: &AuthenticatedCaller,
 ) -> Result<Option<Summary>, Fatal> {
-    let (Some(row), Some(member)) = (read.row(at::Room { room })?, read.following_member(room, user, name)?) else {
+    let (Some(row), Some(member)) = (
+        read.row(at::Room { room })?,
+        read.following_member(room, who.id, &who.name)?,
+    ) else {
         return Ok(None);
     };
     let tail = read.tail(room)?;
     let history = match member.joined_seq < tail.first_seq {
         true => History::UNRESTRICTED,
-        false => History::of_user(read, user, room)?,
+        false => History::of_caller(read, who, room)?,
     };
     let last_message = match history.seqs(tail.seqs()).pop() {
         None => None,
@@ -74,7 +76,7 @@ impl TypedQuery for GetSummaries {
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<Summary>, Stop> {
         check_has_feed(read, who)?;
-        let summaries = self.rooms.iter().map(|room| summary(read, *room, who.id, &who.name));
+        let summaries = self.rooms.iter().map(|room| summary(read, *room, who));
         Ok(summaries.filter_map(Result::transpose).collect::<Result<_, Fatal>>()?)
     }
 }
@@ -100,7 +102,7 @@ impl TypedQuery for GetSummary {
         check_has_feed(read, who)?;
         let found = read.require_room(who, &self.room)?;
         let room = || self.room.clone();
-        Ok(summary(read, found.room, who.id, &who.name)?.ok_or_else(|| Refusal::NotAMember { room: room() })?)
+        Ok(summary(read, found.room, who)?.ok_or_else(|| Refusal::NotAMember { room: room() })?)
     }
 }
 

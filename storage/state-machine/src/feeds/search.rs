@@ -164,7 +164,7 @@ impl TypedQuery for GetReadableSeqs {
     fn answer(&mut self, state @ QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         let (scope, mut readable) = (self.0.answer(state)?, ReadableSeqs::new());
         for &room in scope.rooms.iter().flatten() {
-            let history = History::of_user(read, who.id, room)?;
+            let history = History::of_caller(read, who, room)?;
             if history.last_start().seq > Seq(1) {
                 readable.insert(room, history.seqs(Seq(1)..Seq(u64::MAX)));
             }

@@ -307,7 +307,7 @@ fn events_of_caller<V: View + ?Sized>(
     JournalSteps { steps, floors, .. }: JournalSteps,
 ) -> Result<Vec<FeedEvent>, Fatal> {
     let events = steps.into_iter().flat_map(|step| step.news);
-    let is_shown = |event: &FeedEvent| !floors.hides(event.changed_message(), who.id);
+    let is_shown = |event: &FeedEvent| who.is_admin() || !floors.hides(event.changed_message(), who.id);
     let mut events: Vec<FeedEvent> = events.filter(is_shown).collect();
     let mut joined: BTreeMap<RoomId, Option<Revision>> = BTreeMap::new();
     for one in &events {
@@ -493,11 +493,13 @@ impl FeedEvent {
         position: Position,
         room: RoomId,
         user: UserId,
+        caller: Option<&AuthenticatedCaller>,
     ) -> Result<Option<Self>, Fatal> {
         let Some(row) = read.row(at::User { user })? else {
             return Ok(None);
         };
-        let summary = summary(read, room, user, &row.name)?;
+        let member = AuthenticatedCaller::new(user, row.name.clone());
+        let summary = summary(read, room, caller.unwrap_or(&member))?;
         Ok(summary.map(|summary| Self {
             position,
             to: Recipients::User(user),
@@ -717,7 +719,7 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                 // Skip this join if the user has left and joined again since. The later join has its own event.
                 let is_present = |member: &Membership| member.row.joined_rev.0 == rev;
                 if Membership::of(self.read, room, user)?.is_some_and(|member| is_present(&member))
-                    && let Some(joined) = FeedEvent::for_join(self.read, position_of(1), room, user)?
+                    && let Some(joined) = FeedEvent::for_join(self.read, position_of(1), room, user, self.caller)?
                 {
                     self.joined.insert(room);
                     self.add(&mut events, joined);

@@ -74,7 +74,9 @@ fn changes_only_role(update: &UpdateUser) -> bool {
 }
 
 fn is_admin(read: &Reader<'_, dyn View + '_>, user: UserId) -> Result<bool, Fatal> {
-    Ok(read.caller_by_id(user, 0)?.is_some_and(|user| user.is_admin()))
+    Ok(read
+        .row(at::User { user })?
+        .is_some_and(|row| row.may_act() && row.role.0 == UserRole::Admin))
 }
 
 fn names_admin(read: &Reader<'_, dyn View + '_>, name: &str) -> Result<bool, Fatal> {

@@ -68,9 +68,12 @@ impl<Q: TypedQuery> TypedQuery for AsUser<Q> {
             }
             .into());
         }
-        let who = AuthenticatedCaller {
-            session: who.session,
-            ..read.caller_of(user, who.now_ms)?
+        let who = match who.id == user.id {
+            true => who.clone(),
+            false => AuthenticatedCaller {
+                session: who.session,
+                ..read.caller_of(user, who.now_ms)?
+            },
         };
         let read = Reader {
             view: read.view,

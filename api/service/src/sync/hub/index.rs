@@ -321,6 +321,9 @@ impl Index {
             next,
             ..
         } = found;
+        for &admin in &floors.admins {
+            self.unlisten(admin);
+        }
         for JournalStep {
             rev,
             touched,

@@ -27,7 +27,8 @@ impl<Q: TypedQuery> TypedQuery for WithSession<Q> {
     }
 }
 
-/// Answers a query only while this session of this user is valid. Only root may name a session.
+/// Answers a query only while this session of this user is valid. Only root may name a session. The query finds
+/// it as the session of its caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DuringSession<Q>(pub Option<(UserId, Revision)>, pub Q);
 
@@ -51,6 +52,17 @@ impl<Q: TypedQuery> TypedQuery for DuringSession<Q> {
             if read.require(at::Session { token })?.expires_ms <= who.now_ms {
                 return Err(ended().into());
             }
+            return self.1.answer(&QueryContext {
+                read: Reader {
+                    view: read.view,
+                    space: read.space,
+                },
+                system: state.system.clone(),
+                who: AuthenticatedCaller {
+                    session: Some((token, began)),
+                    ..who.clone()
+                },
+            });
         }
         self.1.answer(state)
     }

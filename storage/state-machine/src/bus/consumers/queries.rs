@@ -105,14 +105,14 @@ impl TypedQuery for ListQueues {
         if self.kind == QueueKind::Group {
             who.check_bus()?;
         }
-        let kind = self.kind as u32;
+        let (kind, may_delegate) = (self.kind as u32, read.may_delegate(who)?);
         let after = self
             .after
             .as_ref()
             .map(|name| at::Queue { kind, name }.encode(read.space));
         let item = |key: &[u8], value: &[u8]| {
             let (name, row) = (at::Queue::decode(key)?.name, QueueRow::from_bytes(value)?);
-            let is_shown = row.is_managed_by(who);
+            let is_shown = row.is_managed_by(who) && may_delegate;
             is_shown
                 .then(|| QueueInfo::of(read, system.revision, name, row))
                 .transpose()

@@ -54,10 +54,14 @@ impl TypedQuery for GetFile {
         let other = match self.on_behalf_of.filter(|_| who.is_root()) {
             None => None,
             Some(UserId::ROOT) => Some(who.clone()),
-            Some(id) => Some(
-                read.caller_by_id(id, who.now_ms)?
-                    .ok_or(Refusal::FileForbidden { file })?,
-            ),
+            Some(id) => {
+                let maker = match who.session {
+                    Some((token, _)) => split_fatal(read.authenticate_session(token, who.now_ms, false))?.ok(),
+                    // The link was made without a session, or before cluster version 6.
+                    None => read.delegate_of(id, who.now_ms)?,
+                };
+                Some(maker.ok_or(Refusal::FileForbidden { file })?)
+            }
         };
         // The sender can still read a file that has lost its last reference, but a link ends with that reference.
         if other.is_some() && has_lost_references(read, &row)? {

@@ -159,7 +159,7 @@ impl TypedQuery for ListExcluded {
                 return Ok(None);
             }
             for &user in &self.members {
-                if !History::of_user(read, user, self.room)?.has_message(self.seq) {
+                if !History::of_member(read, user, self.room)?.has_message(self.seq) {
                     excluded.push(user);
                 }
             }

@@ -97,6 +97,7 @@ impl Rules for CreateInviteLink {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let (read, who, now_ms) = (context.read(), context.caller.clone(), context.now_ms());
         check_role(&read, &who, self.role)?;
+        read.check_may_delegate(&who)?;
         let mut rooms = Vec::new();
         for name in &self.rooms {
             rooms.push(check_room(&read, &who, name, self.role == InviteRole::Guest)?);

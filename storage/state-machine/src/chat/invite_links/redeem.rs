@@ -253,7 +253,7 @@ impl ValidLink {
         let (key, row) = found.ok_or(AccountRefusal::NoInviteLink)?;
         let maker = match key.maker {
             UserId::ROOT => arrival::root(now_ms),
-            user => read.caller_by_id(user, now_ms)?.ok_or(AccountRefusal::NoInviteLink)?,
+            user => read.delegate_of(user, now_ms)?.ok_or(AccountRefusal::NoInviteLink)?,
         };
         split_fatal(super::check_role(read, &maker, row.role))?.map_err(|_| AccountRefusal::NoInviteLink)?;
         Ok(Self { key, row, maker })

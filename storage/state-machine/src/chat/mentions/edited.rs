@@ -139,7 +139,7 @@ fn count_if_read<V: View>(
         let receipt = read.row(at::ThreadRead { room, user, thread })?.unwrap_or_default();
         through = through.min(receipt.seq.max(member.joined_seq));
     }
-    if seq <= through && History::of_user(&read, user, room)?.has_message(seq) {
+    if seq <= through && History::of_member(&read, user, room)?.has_message(seq) {
         member.has_edit_mentions = Since(true);
         context.put(at::Member { room, user: &name }, &member);
         context.put(at::EditMention { room, user, seq }, &EditMentionRow {});

@@ -202,7 +202,7 @@ fn merge<F, T>(
                 _ => search(read, id, &tail, |head| head.created_rev >= rev)?,
             },
         };
-        let history = History::of_user(read, who.id, id)?;
+        let history = History::of_caller(read, who, id)?;
         let joined = JoinedRoom {
             id,
             tail,

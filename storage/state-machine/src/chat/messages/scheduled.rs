@@ -166,10 +166,7 @@ impl Rules for PutScheduled {
         let (user, name, mut draft) = (who.id, self.name.as_str(), *self.draft);
         check_has_feed(&read, who)?;
         let found = read.accessible_room(who, &self.room)?;
-        // The message is sent with the rights of the account, so the session must have them all.
-        if read.user(user)?.role.0 != who.role {
-            return Err(ChatRefusal::ScheduleForbidden.into());
-        }
+        read.check_may_delegate(who)?;
         posting::check_message(&read, who, &found)?;
         mentions::check_mention_room(context, &self.room, &found, std::iter::once(&draft.mentions))?;
         let (room, key) = (found.room, at::Scheduled { user, name });

@@ -485,7 +485,7 @@ fn notice(read: &Read<'_>, room: &Room, said: &LiveMessage, due: Due) -> Result<
     if !is_wanted || settings.rev.max(member.level_rev.0) > rev || blocks::is_blocked(read, said.row.sender, user)? {
         return Ok(None);
     }
-    if !account.may_act() || !History::of_user(read, user, room.id)?.has_message(said.seq) {
+    if !account.may_act() || !History::of_member(read, user, room.id)?.has_message(said.seq) {
         return Ok(None);
     }
     let (seq, id) = (said.seq, room.id);

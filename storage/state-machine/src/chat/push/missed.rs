@@ -111,7 +111,7 @@ fn missed(QueryContext { read, .. }: &QueryContext<'_>, user: UserId, checks: &m
         if levels::effective(read, &member)? == NotifyLevel::Nothing {
             continue;
         }
-        let (tail, history) = (read.tail(room)?, History::of_user(read, user, room)?);
+        let (tail, history) = (read.tail(room)?, History::of_member(read, user, room)?);
         let content = read.within(&history);
         let is_direct = read.room_named(&about.name)?.is_some_and(|named| named.is_direct());
         let mut seqs = inbox::unread_seqs(read, room, &tail, &member)?;

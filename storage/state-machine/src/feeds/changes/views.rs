@@ -145,7 +145,7 @@ pub(super) fn is_readable<V: View + ?Sized>(
     change: Touched,
 ) -> Result<bool, Fatal> {
     let Some(room) = room_of(change) else { return Ok(true) };
-    let history = History::of_user(read, user, room)?;
+    let history = History::of_member(read, user, room)?;
     Ok(match change {
         _ if history.is_whole() => true,
         Touched::Edited { seq, .. } | Touched::Redacted { seq, .. } if !history.has_message(seq) => false,

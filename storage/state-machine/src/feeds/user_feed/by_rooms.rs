@@ -181,7 +181,7 @@ impl Merge {
                 revision: joined,
                 ..now
             };
-            if let Some(event) = FeedEvent::for_join(read, after, room, who.id)? {
+            if let Some(event) = FeedEvent::for_join(read, after, room, who.id, Some(who))? {
                 self.add((joined, room.0, 0), event);
             }
         }
@@ -189,7 +189,7 @@ impl Merge {
         if tail.feed_rev.0 > after.revision {
             self.add_receipts(read, (room, &row.name, &tail), &member, after)?;
         }
-        let history = History::of_user(read, who.id, room)?;
+        let history = History::of_caller(read, who, room)?;
         let content = &read.within(&history);
         let mut seq = first_message(read, room, &tail, after)?;
         loop {

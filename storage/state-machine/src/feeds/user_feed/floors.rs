@@ -8,17 +8,23 @@ use super::{Audience, FeedEvent, JournalStep};
 use crate::access::stays::{History, QUICK_MEMBERS_MAX};
 use crate::chat::history::visibility;
 use crate::engine::prelude::*;
+use crate::entity::UserRole;
 
 /// The history of those members from whom a page's events may show a hidden message.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[non_exhaustive]
-pub struct Floors(BTreeMap<(RoomId, UserId), History>);
+pub struct Floors {
+    histories: BTreeMap<(RoomId, UserId), History>,
+    /// The admins from whom the page hides something. Their sessions differ in rights, so each must read by itself.
+    #[doc(hidden)]
+    pub admins: Vec<UserId>,
+}
 
 impl Floors {
     /// Returns whether the user must not get an event with this [`FeedEvent::changed_message`].
     pub fn hides(&self, changed: Option<(RoomId, Seq)>, user: UserId) -> bool {
         changed.is_some_and(|(room, seq)| {
-            self.0
+            self.histories
                 .get(&(room, user))
                 .is_some_and(|history| !history.has_message(seq))
         })
@@ -54,12 +60,33 @@ impl Floors {
                 _ => None,
             });
             for user in listeners.into_iter().chain(joining) {
-                let history = History::of_user(read, user, room)?;
+                let history = History::of_member(read, user, room)?;
                 if seq < history.last_start().seq {
                     floors.insert((room, user), history);
                 }
             }
         }
-        Ok(Some(Self(floors)))
+        let mut limited: Vec<UserId> = floors.keys().map(|(_, user)| *user).collect();
+        for step in steps {
+            if let Touched::Joined { room, user } = step.touched
+                && audience.has_user(user)
+                && History::of_member(read, user, room)?.last_start().seq > Seq(1)
+            {
+                limited.push(user);
+            }
+        }
+        let mut admins = Vec::new();
+        for user in limited {
+            if read
+                .row(at::User { user })?
+                .is_some_and(|row| row.role.0 == UserRole::Admin)
+            {
+                admins.push(user);
+            }
+        }
+        Ok(Some(Self {
+            histories: floors,
+            admins,
+        }))
     }
 }

@@ -65,18 +65,18 @@ impl TypedQuery for ListMatrixData {
         };
         let line = |item: Value| MadeItem::Json(item.to_string());
         Ok(export::page(rows, |key, value| {
-            Ok(item(read, who.id, key, value)?.map(line))
+            Ok(item(read, who, key, value)?.map(line))
         })?)
     }
 }
 
 fn item<V: View + ?Sized>(
     read: &Reader<'_, V>,
-    user: UserId,
+    who: &AuthenticatedCaller,
     key: Key<'_>,
     value: &[u8],
 ) -> Result<Option<Value>, Fatal> {
-    let server_name = room_state::server_name(read)?;
+    let (user, server_name) = (who.id, room_state::server_name(read)?);
     let event = |room, point, at_ms: u64, kind: &str, content: &str| {
         json!({
             "room_id": room_id(room, &server_name), "event_id": EventId::new(room, point).to_string(),
@@ -97,7 +97,7 @@ fn item<V: View + ?Sized>(
         }
         Key::Timeline(at::Timeline { room, point }) if read.has_room(room)? => {
             let row: TimelineRow = decode_unrestricted(value)?;
-            let row = pinned::without_hidden(row, room, &History::of_user(read, user, room)?);
+            let row = pinned::without_hidden(row, room, &History::of_caller(read, who, room)?);
             let related = match row.content {
                 _ if row.sender != user => return Ok(None),
                 StoredContent::Related(seq, relation) => {
