@@ -91,18 +91,23 @@ class Chat(Vector):
         await until(lambda: self.timeline.paginate_backwards(10))
 
 
+def builder_for(url, folder):
+    builder = sdk.ClientBuilder().homeserver_url(url).session_paths(str(folder / "data"), str(folder / "cache"))
+    builder = builder.sliding_sync_version_builder(sdk.SlidingSyncVersionBuilder.DISCOVER_NATIVE)
+    return builder.auto_enable_cross_signing(True).auto_enable_backups(True)
+
+
 class Device:
     @classmethod
     async def sign_in(cls, url, name, folder):
+        client = await builder_for(url, folder).build()
+        await client.login(name, PASSWORD, "Phone", None)
+        return await cls.start(client)
+
+    @classmethod
+    async def start(cls, client):
         self = cls()
-        builder = sdk.ClientBuilder().homeserver_url(url)
-        if folder:
-            builder = builder.session_paths(str(folder / "data"), str(folder / "cache"))
-        else:
-            builder = builder.in_memory_store()
-        builder = builder.sliding_sync_version_builder(sdk.SlidingSyncVersionBuilder.DISCOVER_NATIVE)
-        self.client = await builder.auto_enable_cross_signing(True).auto_enable_backups(True).build()
-        await self.client.login(name, PASSWORD, "Phone", None)
+        self.client = client
         self.id, self.encryption = self.client.user_id(), self.client.encryption()
         await self.encryption.wait_for_e2ee_initialization_tasks()
         self.sync = await self.client.sync_service().finish()

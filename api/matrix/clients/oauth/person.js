@@ -1,0 +1,40 @@
+// A person opens an app's link in Chromium, signs in and agrees. Prints the URL that leads back to the app.
+//
+//   node person.js LINK REDIRECT_URI [USER PASSWORD CODE]     without a user, through the company's login
+
+import assert from "node:assert/strict";
+import { openPage, startBrowser, until } from "../../../web/test/browser.js";
+
+const [link, redirectUri, user, password, code] = process.argv.slice(2);
+const browser = await startBrowser();
+const page = await openPage(browser, link, { ignoreHTTPSErrors: true });
+try {
+  if (user) {
+    await page.getByLabel("User name").fill(user);
+    await page.getByLabel("Password").fill(password);
+    await page.keyboard.press("Enter");
+    await page.locator("input[name=code]").fill(code);
+    await page.keyboard.press("Enter");
+  } else {
+    await page.getByRole("button", { name: "Example Corp" }).click();
+  }
+  const { host, protocol } = new URL(redirectUri);
+  const receiver = await page.getByText("Access goes to:").textContent();
+  assert.ok(receiver.includes(host || protocol), receiver);
+
+  // Playwright does not report a navigation to an app's own scheme.
+  let callback;
+  const devtools = await page.context().newCDPSession(page);
+  devtools.on("Page.frameRequestedNavigation", ({ url }) => (callback = url));
+  await devtools.send("Page.enable");
+  await page.route(`${redirectUri}*`, (route) => route.fulfill({ body: "the app" }));
+  await page.getByRole("button", { name: "Allow" }).click({ noWaitAfter: true });
+  await until(() => callback?.startsWith(redirectUri), "the way back to the app");
+  assert.deepEqual(page.problems, []);
+  console.log(callback);
+} catch (error) {
+  console.error(page.url(), await page.innerText("body"));
+  throw error;
+} finally {
+  await browser.close();
+}
