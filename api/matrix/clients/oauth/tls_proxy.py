@@ -43,4 +43,5 @@ class Proxy:
                     writer.write(data)
                     await writer.drain()
 
-        await asyncio.gather(copy(from_client, to_node), copy(from_node, to_client))
+        with suppress(asyncio.CancelledError):
+            await asyncio.gather(copy(from_client, to_node), copy(from_node, to_client))

@@ -92,7 +92,11 @@ class Chat(Vector):
 
 
 def builder_for(url, folder):
-    builder = sdk.ClientBuilder().homeserver_url(url).session_paths(str(folder / "data"), str(folder / "cache"))
+    builder = sdk.ClientBuilder().homeserver_url(url)
+    if folder:
+        builder = builder.session_paths(str(folder / "data"), str(folder / "cache"))
+    else:
+        builder = builder.in_memory_store()
     builder = builder.sliding_sync_version_builder(sdk.SlidingSyncVersionBuilder.DISCOVER_NATIVE)
     return builder.auto_enable_cross_signing(True).auto_enable_backups(True)
 
