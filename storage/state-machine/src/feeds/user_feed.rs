@@ -493,13 +493,12 @@ impl FeedEvent {
         position: Position,
         room: RoomId,
         user: UserId,
-        caller: Option<&AuthenticatedCaller>,
     ) -> Result<Option<Self>, Fatal> {
         let Some(row) = read.row(at::User { user })? else {
             return Ok(None);
         };
         let member = AuthenticatedCaller::new(user, row.name.clone());
-        let summary = summary(read, room, caller.unwrap_or(&member))?;
+        let summary = summary(read, room, &member)?;
         Ok(summary.map(|summary| Self {
             position,
             to: Recipients::User(user),
@@ -719,7 +718,7 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                 // Skip this join if the user has left and joined again since. The later join has its own event.
                 let is_present = |member: &Membership| member.row.joined_rev.0 == rev;
                 if Membership::of(self.read, room, user)?.is_some_and(|member| is_present(&member))
-                    && let Some(joined) = FeedEvent::for_join(self.read, position_of(1), room, user, self.caller)?
+                    && let Some(joined) = FeedEvent::for_join(self.read, position_of(1), room, user)?
                 {
                     self.joined.insert(room);
                     self.add(&mut events, joined);

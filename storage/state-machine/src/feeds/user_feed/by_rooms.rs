@@ -181,7 +181,7 @@ impl Merge {
                 revision: joined,
                 ..now
             };
-            if let Some(event) = FeedEvent::for_join(read, after, room, who.id, Some(who))? {
+            if let Some(event) = FeedEvent::for_join(read, after, room, who.id)? {
                 self.add((joined, room.0, 0), event);
             }
         }

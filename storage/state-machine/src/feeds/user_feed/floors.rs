@@ -66,17 +66,8 @@ impl Floors {
                 }
             }
         }
-        let mut limited: Vec<UserId> = floors.keys().map(|(_, user)| *user).collect();
-        for step in steps {
-            if let Touched::Joined { room, user } = step.touched
-                && audience.has_user(user)
-                && History::of_member(read, user, room)?.last_start().seq > Seq(1)
-            {
-                limited.push(user);
-            }
-        }
         let mut admins = Vec::new();
-        for user in limited {
+        for &(_, user) in floors.keys() {
             if read
                 .row(at::User { user })?
                 .is_some_and(|row| row.role.0 == UserRole::Admin)
