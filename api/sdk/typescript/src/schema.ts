@@ -5139,8 +5139,12 @@ export interface components {
              *     }
              */
             namespaces: components["schemas"]["Namespaces"];
+            /** @description The protocols about which clients can ask the service. They are ignored below cluster version 6. */
+            protocols?: string[];
             /** @description Whether `--user-rate-limit` applies to the service's requests. The default is true. */
             rate_limited?: boolean;
+            /** @description Whether the service gets receipts, typing and presence. It is ignored below cluster version 6. */
+            receive_ephemeral?: boolean;
             /**
              * @description The service's own user, who is created if necessary.
              * @example bridge

@@ -2218,7 +2218,9 @@ class NewAppService(TypedDict):
     as_token: str
     hs_token: str
     namespaces: NotRequired[Namespaces]
+    protocols: NotRequired[list[str]]
     rate_limited: NotRequired[bool]
+    receive_ephemeral: NotRequired[bool]
     sender_localpart: str
     url: NotRequired[str]
 
