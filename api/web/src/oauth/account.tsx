@@ -107,10 +107,10 @@ function Devices({ action, id }: { action: string; id: string | null }): VNode {
             {describe(device)}
             <button
               type="button"
-              aria-label={`${t.remove}: ${device.display_name ?? ""} ${device.device_id}`}
+              aria-label={`${t.removeIt}: ${device.display_name ?? ""} ${device.device_id}`}
               onClick={show(queryOf("device_delete", device))}
             >
-              {t.remove}
+              {t.removeIt}
             </button>
           </div>
         ))}
