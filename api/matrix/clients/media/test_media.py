@@ -2,7 +2,9 @@
 
 import struct
 from concurrent.futures import ThreadPoolExecutor
+from io import BytesIO
 from urllib.parse import quote
+from zipfile import ZipFile
 
 import pytest
 
@@ -61,6 +63,21 @@ def test_a_late_file_opens_only_through_its_event(ada, bob, is_redacted_first):
     assert fetch(bob, uri).status_code == 404
 
 
+def test_a_late_file_becomes_an_attachment_and_an_avatar_in_v1_without_new_events(ada, bob):
+    room, uri = ada.matrix.create_room(), reserve(ada)
+    ok(ada.request("PUT", f"{CLIENT}/profile/{ada.id}/avatar_url", {"avatar_url": uri}))
+    for body in ("tea.png", "Look"):
+        content = {"msgtype": "m.image", "body": body, "filename": "tea.png", "url": uri}
+        ok(ada.matrix.send_event(room, "m.room.message", content))
+    file, last = uri.split("/")[-1], ada.last_event(room)["event_id"]
+    ok(put(ada, uri, png(8)))
+    shown = [(it["text"], it["files"][0]["id"], it.get("edited_at_ms")) for it in ada.messages(room)]
+    assert shown == [("", file, None), ("Look", file, None)]
+    assert ada.last_event(room)["event_id"] == last
+    assert bob.get(f"/v1/users/{ada.name}")["avatar"] == file
+    assert ok(fetch(bob, uri)) == png(8)
+
+
 def test_a_cropped_thumbnail_has_the_requested_shape_and_is_never_enlarged(ada):
     uri = ok(ada.request("POST", UPLOAD, png(64)))["content_uri"]
     for method, width, size in [("crop", 32, (32, 16)), ("scale", 32, (16, 16)), ("crop", 128, (64, 8))]:
@@ -74,6 +91,7 @@ def test_an_avatar_of_another_server_shows_only_in_matrix_until_it_is_removed(ad
         ok(ada.request("PUT", path, {"avatar_url": uri}))
         assert NOBODY.get(path)["avatar_url"] == ada.state(room)["m.room.member", ada.id]["avatar_url"] == uri
     assert not ada.get(f"/v1/users/{ada.name}").get("avatar")
+    assert uri.encode() in ZipFile(BytesIO(ROOT.get(f"/v1/users/{ada.name}/export"))).read("matrix/avatar.jsonl")
     ok(ROOT.request("PATCH", f"/v1/users/{ada.name}", {"avatar": None}))
     assert "avatar_url" not in ada.get(path) | ada.state(room)["m.room.member", ada.id]
 

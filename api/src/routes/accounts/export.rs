@@ -54,7 +54,7 @@ const PIECES_MAX: usize = 2;
 /// How often a long scan sends some bytes, so that a proxy does not close the connection as idle.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(5);
 
-const MATRIX_FILES: [(&str, MatrixData); 8] = [
+const MATRIX_FILES: [(&str, MatrixData); 9] = [
     ("messages", MatrixData::Messages),
     ("events", MatrixData::Events),
     ("account-data", MatrixData::AccountData),
@@ -63,6 +63,7 @@ const MATRIX_FILES: [(&str, MatrixData); 8] = [
     ("signing-keys", MatrixData::SigningKeys),
     ("key-backups", MatrixData::KeyBackups),
     ("backup-keys", MatrixData::BackupKeys),
+    ("avatar", MatrixData::Avatar),
 ];
 
 type Failure = Box<dyn Error + Send + Sync>;

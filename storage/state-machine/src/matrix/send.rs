@@ -13,6 +13,7 @@ mod state;
 use serde_json::Value;
 
 pub(super) use self::member::{invites_to_direct_chat, mark_direct_chat};
+pub(super) use self::message::attach_late_file;
 pub(crate) use self::state::STATE_BYTES_MAX;
 use super::content::{self, EVENT_BYTES_MAX};
 use super::rows::SentTransactionRow;

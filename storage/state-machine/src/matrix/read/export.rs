@@ -15,6 +15,7 @@ use crate::matrix::devices::key_backup::{BackupKeyRow, KeyBackupsRow};
 use crate::matrix::pushers::PushersRow;
 use crate::matrix::rows::{AccountDataRow, OriginalRow};
 use crate::matrix::timeline::related_key;
+use crate::matrix::uploads::UserMediaRow;
 use crate::matrix::{PutAccountData, SigningKeys};
 use crate::moderation::export::{self, MadeItem, MadePage};
 
@@ -30,6 +31,8 @@ pub enum MatrixData {
     SigningKeys,
     KeyBackups,
     BackupKeys,
+    /// An avatar that is no file here.
+    Avatar,
 }
 
 /// Like [`export::ListMade`]. Each item is JSON.
@@ -62,6 +65,7 @@ impl TypedQuery for ListMatrixData {
             MatrixData::SigningKeys => private(KeyGroup::of::<at::SigningKeys>(who.id)),
             MatrixData::KeyBackups => private(KeyGroup::of::<at::KeyBackups>(who.id)),
             MatrixData::BackupKeys => private(KeyGroup::of::<at::BackupKey>(who.id)),
+            MatrixData::Avatar => private(KeyGroup::of::<at::UserMedia>(who.id)),
         };
         let line = |item: Value| MadeItem::Json(item.to_string());
         Ok(export::page(rows, |key, value| {
@@ -126,6 +130,10 @@ fn item<V: View + ?Sized>(
                 "last_seen_ts": row.seen_at_ms, "keys": object(row.keys),
             })
         }
+        Key::UserMedia(_) => match UserMediaRow::from_bytes(value)?.avatar {
+            Some(uri) => json!({ "avatar_url": uri }),
+            None => return Ok(None),
+        },
         Key::Pushers(_) => {
             let pushers: Value = PushersRow::from_bytes(value)?
                 .0

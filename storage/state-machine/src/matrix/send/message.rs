@@ -7,10 +7,10 @@ use super::{SendEvent, html, mentions};
 use crate::access::event_ids::{EventId, Point, parse_media_uri};
 use crate::access::event_kinds::{ENCRYPTED, MESSAGE, MESSAGES, REACTION};
 use crate::access::levels::Power;
-use crate::access::room_state::{Relation, Transaction, server_name};
+use crate::access::room_state::{Relation, Transaction, parse, server_name};
 use crate::access::stays::History;
 use crate::accounts::blocks;
-use crate::chat::edits::UpdateMessage;
+use crate::chat::edits::{self, UpdateMessage};
 use crate::chat::files;
 use crate::chat::mentions::INBOX;
 use crate::chat::messages::{NewMessage, SendMessages, formatting};
@@ -277,6 +277,29 @@ fn send_message<V: View>(
         &original,
     );
     Ok(Point::of_message(sent.rev, sent.seq, 0))
+}
+
+/// Gives a message the attachment whose bytes have arrived after it. Its Matrix event stays as it is.
+pub(crate) fn attach_late_file<V: View>(
+    context: &mut Context<'_, V>,
+    (room, seq): (RoomId, Seq),
+    mut row: MessageRow,
+    file: FileId,
+) -> Result<(), Stop> {
+    let Some(OriginalRow::Event(sent)) = context.read().unrestricted().row(at::Original { room, seq })? else {
+        return Ok(());
+    };
+    let content = parse(&sent.content);
+    if !row.files.0.is_empty() || readable_file(context, &content)? != Some(file) {
+        return Ok(());
+    }
+    // Until now, the file's name has stood in for a missing caption.
+    if row.edited_at_ms.is_none() && native_text(&content, context.version).is_empty() {
+        row.text = Some(String::new());
+    }
+    row.files.0 = files::add_references(context, room, seq, &[file], &mut 0)?;
+    row.has_edited_extras.0 = true;
+    Ok(edits::store_amended(context, room, seq, row)?)
 }
 
 /// Returns the upload that a message names. `/v1` shows no picture for a sticker.

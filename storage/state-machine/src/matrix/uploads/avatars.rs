@@ -1,7 +1,10 @@
 //! Avatars that are no files here, such as those of other servers. Only Matrix clients see them.
 
 use super::{MEDIA, SCHEME};
+use crate::access::event_ids::media_uri;
+use crate::access::room_state::server_name;
 use crate::chat::files;
+use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::lists::refusals::restrictions::Restriction;
@@ -54,4 +57,22 @@ impl Rules for SetAvatarUri {
         }
         Ok(Applied::new(Changed))
     }
+}
+
+/// Makes a file that has just arrived the caller's avatar in both APIs, if the profile already names it.
+/// Its URI stays the same, so no room gets a member event.
+pub(super) fn adopt<V: View>(context: &mut Context<'_, V>, file: FileId) -> Result<(), Stop> {
+    let (read, user) = (context.read(), context.caller.id);
+    let mut media = read.row(at::UserMedia { user })?.unwrap_or_default();
+    if media.avatar.take() != Some(media_uri(file, &server_name(&read)?)) {
+        return Ok(());
+    }
+    let mut account = read.require(at::User { user })?;
+    let before = account.avatar.0.replace(file.to_string());
+    files::change_avatar(context, before.as_deref(), account.avatar.0.as_deref())?;
+    account.rev = context.rev;
+    context.put(at::User { user }, &account);
+    context.put(at::UserMedia { user }, &media);
+    context.touch(Touched::User { user });
+    Ok(())
 }

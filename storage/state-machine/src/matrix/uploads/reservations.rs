@@ -8,6 +8,7 @@ use crate::chat::files;
 use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
 use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::matrix::send::attach_late_file;
 
 /// How long an id waits for its bytes, on the replicated clock.
 pub const RESERVATION_TTL_MS: u64 = 24 * 3_600_000;
@@ -78,8 +79,8 @@ impl Rules for ReserveUpload {
     }
 }
 
-/// Ends the reservation of a file that the caller has now uploaded. The events that have waited get their references.
-/// Without such events the file is kept, like any other upload.
+/// Ends the reservation of a file that the caller has now uploaded. The events and the avatar that have waited get it.
+/// Without them the file is kept, like any other upload.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct FinishUpload {
     pub file: FileId,
@@ -107,13 +108,18 @@ impl Rules for FinishUpload {
         let events = row.ok_or(Refusal::NoFile { file })?.events;
         context.delete(at::Reservation { file });
         context.touch(Touched::Files);
+        super::avatars::adopt(context, file)?;
         if events.is_empty() {
             files::keep(context, file)?;
         }
         for (room, seq, point) in events {
             let read = context.read();
             let message = read.unrestricted().row(at::Message { room, seq })?;
-            if read.has_room(room)? && message.map_or(seq == Seq(0), |message| message.redacted_at_ms.is_none()) {
+            let is_there = message.as_ref().map_or(seq == Seq(0), |it| it.redacted_at_ms.is_none());
+            if is_there && read.has_room(room)? {
+                if let Some(message) = message {
+                    attach_late_file(context, (room, seq), message, file)?;
+                }
                 files::events::release(context, at::EventFiles { room, seq, point })?;
                 super::attach(context, room, point)?;
             }
