@@ -87,7 +87,7 @@ class User:
     def through(self, api):
         return {"v1": self.v1, "matrix": self.matrix}[api]
 
-    def request(self, method, path, body=None, **params):
+    def request(self, method, path, /, body=None, **params):
         """Sends bytes as they are, and any other body as JSON."""
         headers = dict(self.headers)
         if body is not None and not isinstance(body, bytes):

@@ -71,7 +71,7 @@ def test_a_late_file_becomes_an_attachment_and_an_avatar_in_v1_without_new_event
         ok(ada.matrix.send_event(room, "m.room.message", content))
     file, last = uri.split("/")[-1], ada.last_event(room)["event_id"]
     ok(put(ada, uri, png(8)))
-    shown = [(it["text"], it["files"][0]["id"], it.get("edited_at_ms")) for it in ada.messages(room)]
+    shown = [(it["text"], it["files"][0]["id"], it.get("edited_at")) for it in ada.messages(room)]
     assert shown == [("", file, None), ("Look", file, None)]
     assert ada.last_event(room)["event_id"] == last
     assert bob.get(f"/v1/users/{ada.name}")["avatar"] == file
