@@ -8,7 +8,7 @@ use quorate_state_machine::accounts::bot_keys::NoteKeyUse;
 use quorate_state_machine::accounts::sessions::refresh::{IsPairUsed, NoteAccessToken};
 use quorate_state_machine::feeds::audit::INTERNAL_REQUEST_ID;
 use quorate_state_machine::matrix::{NoteSync, ReadMatrix, Snapshot};
-use quorate_state_machine::{Caller, Command, Conditions, Envelope, Revision, SpaceId, TokenHash};
+use quorate_state_machine::{Caller, Command, Conditions, Envelope, Revision, SpaceId, TokenHash, WhoAmI};
 
 use super::token::Noted;
 use crate::replica::{Level, ReadOptions, SharedReplica, WriteOptions};
@@ -21,12 +21,12 @@ const KEYS_MAX: usize = 50_000;
 
 #[derive(Default)]
 pub(crate) struct KeyUse {
-    keys: Period,
-    access_tokens: Period,
-    devices: Period,
+    keys: Arc<Period>,
+    access_tokens: Arc<Period>,
+    devices: Arc<Period>,
 }
 
-/// The start of the period, and the tokens that have been used in it. The lock is held only to add a token.
+/// The start of the period, and the tokens that have been used in it. The lock is held only to add or remove one.
 #[derive(Default)]
 struct Period(Mutex<Option<(Instant, HashSet<TokenHash>)>>);
 
@@ -37,14 +37,31 @@ impl Period {
         let (_, used) = period.get_or_insert_with(|| (now, HashSet::new()));
         used.len() < KEYS_MAX && used.insert(key)
     }
+
+    fn forget(&self, key: TokenHash) {
+        let mut period = self.0.lock().expect("nothing panics while it holds the lock");
+        if let Some((_, used)) = period.as_mut() {
+            used.remove(&key);
+        }
+    }
 }
 
 impl Service {
     /// Records in the background that a request with this key has succeeded.
     pub fn note_key_use(&self, key: TokenHash) {
-        if let Some(note) = self.begin_note(&self.key_use.keys, key, PERIOD) {
-            tokio::spawn(note.write(Caller::Session(key), NoteKeyUse::default().into()));
-        }
+        let Some(note) = self.begin_note(&self.key_use.keys, key, PERIOD) else {
+            return;
+        };
+        tokio::spawn(async move {
+            let read = note
+                .replica
+                .ask(Caller::Session(key), WhoAmI, note.options(Level::Linearizable))
+                .await;
+            match read.is_ok_and(|read| read.answer.is_ok()) {
+                true => note.write(Caller::Session(key), NoteKeyUse::default().into()).await,
+                false => note.discard(),
+            }
+        });
     }
 
     /// Like [`Self::note_key_use`], for any token. The first use of an access token revokes older refresh tokens.
@@ -59,8 +76,10 @@ impl Service {
         tokio::spawn(async move {
             let (asked, options) = (IsPairUsed { session, token }, note.options(Level::Linearizable));
             let read = note.replica.ask(Caller::Root, asked, options).await;
-            if read.is_ok_and(|read| matches!(read.answer, Ok(Some(false)))) {
-                note.write(Caller::Root, NoteAccessToken(token).into()).await;
+            match read.ok().and_then(|read| read.answer.ok()).flatten() {
+                Some(false) => note.write(Caller::Root, NoteAccessToken(token).into()).await,
+                Some(true) => {}
+                None => note.discard(),
             }
         });
     }
@@ -76,17 +95,23 @@ impl Service {
         let asked = ReadMatrix::new(false, |state: &Snapshot<'_>| Ok(state.device_state()?.note_due_ms));
         tokio::spawn(async move {
             let read = note.replica.ask(Caller::Session(token), asked, options).await;
-            if read.is_ok_and(|read| matches!(read.answer, Ok(Some(due_ms)) if due_ms <= now_ms)) {
-                note.write(Caller::Session(token), NoteSync::new(Revision(0)).into())
-                    .await;
+            match read.ok().and_then(|read| read.answer.ok()) {
+                Some(Some(due_ms)) if due_ms <= now_ms => {
+                    note.write(Caller::Session(token), NoteSync::new(Revision(0)).into())
+                        .await;
+                }
+                Some(_) => {}
+                None => note.discard(),
             }
         });
     }
 
     /// Returns `None` unless this is the token's first use in the period.
-    fn begin_note(&self, period: &Period, token: TokenHash, length: Duration) -> Option<Note> {
+    fn begin_note(&self, period: &Arc<Period>, token: TokenHash, length: Duration) -> Option<Note> {
         let now = Instant::now();
         period.is_first(token, now, length).then(|| Note {
+            period: Arc::clone(period),
+            token,
             replica: Arc::clone(&self.replica),
             deadline: now + self.limits.request_timeout,
         })
@@ -94,11 +119,18 @@ impl Service {
 }
 
 struct Note {
+    period: Arc<Period>,
+    token: TokenHash,
     replica: SharedReplica,
     deadline: Instant,
 }
 
 impl Note {
+    /// Frees the place of a token that could not be verified. Public endpoints succeed with made-up tokens too.
+    fn discard(self) {
+        self.period.forget(self.token);
+    }
+
     fn options(&self, level: Level) -> ReadOptions {
         ReadOptions {
             deadline: self.deadline,
@@ -135,6 +167,8 @@ mod tests {
         let is_first = |key, after| used.is_first(TokenHash([key; 32]), start + after, PERIOD);
         assert!(is_first(1, Duration::ZERO) && is_first(2, PERIOD / 2));
         assert!(!is_first(1, PERIOD / 2));
+        used.forget(TokenHash([2; 32]));
+        assert!(is_first(2, PERIOD / 2));
         assert!(is_first(1, PERIOD));
     }
 }
