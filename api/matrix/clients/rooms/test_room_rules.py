@@ -1,6 +1,6 @@
 """State that has an effect: retention, nicknames and the levels for types of events."""
 
-from people import ok
+from people import CLIENT, ok
 
 DAY_MS = 86_400_000
 
@@ -10,7 +10,8 @@ def test_retention_is_the_native_one_and_needs_an_owner(ada, bob):
     ada.add(room, bob)
     assert bob.matrix.set_state(room, kind, {"max_lifetime": DAY_MS}).status_code == 403
     for wrong in ({"max_lifetime": 1}, {"max_lifetime": "1d"}, {"max_lifetime": DAY_MS, "min_lifetime": 2 * DAY_MS}):
-        assert ada.matrix.set_state(room, kind, wrong).status_code == 400
+        refusal = ada.matrix.set_state(room, kind, wrong)
+        assert (refusal.status_code, "1 hour" in refusal.text) == (400, True)
     ok(ada.matrix.set_state(room, kind, {"max_lifetime": DAY_MS}))
     assert ada.get(room.v1)["retention"]["age_ms"] == DAY_MS
     ok(ada.request("PATCH", room.v1, {"retention": {"age_ms": 2 * DAY_MS}}))
@@ -50,3 +51,11 @@ def test_a_moderator_redacts_rules_but_changes_none_that_way(ada, bob):
         event = ok(ada.matrix.set_state(room, f"m.room.{kind}", content | {"note": "Rude"}))["event_id"]
         assert bob.matrix.redact_event(room, event).status_code == status
         assert (ada.state(room)[f"m.room.{kind}", ""] == content) == (status == 200)
+
+
+def test_a_blocked_stranger_cannot_write_with_the_reason_of_a_ban(ada, bob):
+    ok(ada.request("PUT", f"{CLIENT}/user/{ada.id}/account_data/m.ignored_user_list", {"ignored_users": {bob.id: {}}}))
+    room = bob.matrix.create_room()
+    ok(bob.matrix.ban(room, ada))
+    [event] = ada.sync()["rooms"]["leave"][room.id]["timeline"]["events"]
+    assert event["content"] == {"membership": "ban"}

@@ -1,9 +1,10 @@
 """What an upgrade takes to the new room, and what it leaves of the old one."""
 
+from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote
 
-from people import CLIENT, SERVER, Room, User, ok
-from support import unique
+from people import CLIENT, ROOT, SERVER, Room, User, ok
+from support import long, unique
 
 
 def upgrade(user, room):
@@ -62,3 +63,48 @@ def test_only_version_11_keeps_the_level_for_inviting_and_the_target_of_a_redact
         kept = ada.state(room)["m.room.power_levels", ""]
         assert (kept["users"], "invite" in kept) == ({ada.id: 100}, is_kept)
         assert ada.get(f"{room.matrix}/event/{redaction}")["content"] == ({"redacts": levels} if is_kept else {})
+
+
+def test_the_attributes_and_invite_links_follow_an_upgrade_until_it_is_taken_back(ada, bob):
+    old, topic, kind = ada.matrix.create_room(users={ada.id: 100, bob.id: 50}), {"topic": "Tea"}, "m.room.tombstone"
+    ada.add(old, bob)
+    ok(bob.request("PATCH", old.v1, {"attributes": topic}))
+    token = ok(ROOT.request("POST", "/v1/invite-links", {"rooms": [old.name], "uses": 9}))["token"]
+
+    def leads_to(room):
+        eve = User.create("eve")
+        ok(eve.request("POST", "/v1/invite-links/accept", {"token": token}))
+        assert eve.get(f"{CLIENT}/joined_rooms")["joined_rooms"] == [room.id]
+        assert ada.get(old.v1)["attributes"] == topic | ({} if room == old else {"replaced_by": room.name})
+
+    new = upgrade(ada, old)
+    assert ada.get(new.v1)["attributes"] == topic
+    leads_to(new)
+    ok(ada.matrix.set_state(old, kind, {"replacement_room": bob.matrix.create_room().id}))
+    leads_to(old)
+    tombstone = ok(ada.matrix.set_state(old, kind, {"replacement_room": new.id}))["event_id"]
+    assert bob.matrix.redact_event(old, tombstone).status_code == 403
+    leads_to(new)
+    ok(ada.matrix.redact_event(old, tombstone))
+    leads_to(old)
+
+
+@long
+def test_the_bounds_on_knocks_and_on_the_bans_of_an_upgrade(ada, bob):
+    room = ada.matrix.create_room()
+    ok(ada.matrix.set_state(room, "m.room.join_rules", {"join_rule": "knock"}))
+
+    def knock(user):
+        return user.request("POST", f"{CLIENT}/knock/{room.id}", {})
+
+    with ThreadPoolExecutor(16) as pool:
+        users = list(pool.map(User.create, ["eve"] * 2000))
+        list(pool.map(lambda user: ok(knock(user)), users[:500]))
+        assert [knock(user).status_code for user in (bob, users[0])] == [403, 200]
+        list(pool.map(lambda user: ok(ROOT.v1.ban(room, user)), users))
+    ok(knock(bob))
+    ok(ada.v1.ban(room, bob))
+    assert "2000 bans" in ada.request("POST", f"{room.matrix}/upgrade", {"new_version": "11"}).text
+    assert ("m.room.tombstone", "") not in ada.state(room)
+    ok(ada.v1.unban(room, bob))
+    assert len(ada.get(f"{upgrade(ada, room).matrix}/members", membership="ban")["chunk"]) == 2000

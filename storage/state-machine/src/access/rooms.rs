@@ -2,7 +2,7 @@
 
 use crate::access::bans;
 use crate::access::event_ids::parse_room_id;
-use crate::access::event_kinds::JOIN_RULES;
+use crate::access::event_kinds::{JOIN_RULES, TOMBSTONE};
 use crate::access::history::Membership;
 use crate::access::room_state::{self, state_content};
 use crate::access::stays::History;
@@ -192,6 +192,40 @@ pub(crate) fn visible_target<V: View + ?Sized>(
     };
     let is_seen = read.row(at::Knock { room, user: user.id })?.is_some() && read.role(who, room)?.is_some();
     Ok(is_seen.then_some(user))
+}
+
+/// The maximum number of upgrades that [`after_upgrades`] follows. It ends at the room that it has reached then.
+const UPGRADES_MAX: usize = 16;
+
+/// Returns the room with the Matrix id `id`, if it exists and an upgrade of `old` has made it.
+pub(crate) fn successor<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    old: RoomId,
+    id: Option<&str>,
+) -> Result<Option<RoomId>, Fatal> {
+    if let Some(id) = id
+        && let Some(room) = parse_room_id(id, &room_state::server_name(read)?)
+        && read.has_room(room)?
+        && read.row(at::Predecessor { room })?.is_some_and(|row| row.room == old)
+    {
+        return Ok(Some(room));
+    }
+    Ok(None)
+}
+
+/// Returns the room that has replaced this one, or else the room itself.
+pub(crate) fn after_upgrades<V: View + ?Sized>(read: &Reader<'_, V>, mut room: RoomId) -> Result<RoomId, Fatal> {
+    if read.version()? < MATRIX_ROOMS || !read.has_room(room)? {
+        return Ok(room);
+    }
+    for _ in 0..UPGRADES_MAX {
+        let tombstone = state_content(read, room, TOMBSTONE)?;
+        match successor(read, room, tombstone["replacement_room"].as_str())? {
+            Some(next) => room = next,
+            None => break,
+        }
+    }
+    Ok(room)
 }
 
 /// The maximum number of rooms in a restricted join rule that are searched for the user.

@@ -1,5 +1,6 @@
 //! The policy for new people: who besides admins may invite them, and the rooms in which they start.
 
+use crate::access::rooms::after_upgrades;
 use crate::accounts::refusal::AccountRefusal;
 use crate::engine::prelude::*;
 use crate::{fields, names};
@@ -149,10 +150,11 @@ pub(crate) fn joinable_ids(rooms: &[RoomNameRow]) -> Result<Vec<RoomId>, Stop> {
     }
 }
 
-/// Returns the names of those rooms that still exist.
+/// Returns the names of those rooms that still exist. An upgraded room stands for its successor.
 pub(crate) fn room_names<V: View + ?Sized>(read: &Reader<'_, V>, rooms: &[RoomId]) -> Result<Vec<String>, Fatal> {
     let mut found = Vec::new();
     for &room in rooms {
+        let room = after_upgrades(read, room)?;
         found.extend(read.row(at::Room { room })?.map(|row| row.name));
     }
     Ok(found)

@@ -73,6 +73,8 @@ pub enum MatrixRefusal {
     TooManyReservations,
     #[doc(hidden)]
     DirectoryFull,
+    #[doc(hidden)]
+    InvalidLifetime,
 }
 
 impl MatrixRefusal {
@@ -103,6 +105,7 @@ impl MatrixRefusal {
             | Self::SenderTaken
             | Self::ServiceMovedOn => Code::Conflict,
             Self::InvalidValue
+            | Self::InvalidLifetime
             | Self::ReservedName
             | Self::StillInRoom
             | Self::TooManyReactions
@@ -141,6 +144,7 @@ impl MatrixRefusal {
             Self::LevelTooLow => "your power level in the room is too low for this",
             Self::NotHighestLevel => "only a member who may remove all other members can delete a Matrix room",
             Self::InvalidValue => "a value in the event is malformed or too long",
+            Self::InvalidLifetime => "`max_lifetime` must be 1 hour to 100 years in ms, and at least `min_lifetime`",
             Self::InvalidLevels => "power levels must be integers, and the keys of `users` must be user ids",
             Self::FixedInNativeRoom => {
                 "this room was not created through Matrix, so its rules are fixed: it is public or for invited users, \

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{CreateMatrixRoom, room_versions};
 use crate::access::bans::BanRow;
@@ -13,6 +13,7 @@ use crate::access::event_kinds::*;
 use crate::access::history::{Membership, PredecessorRow};
 use crate::access::levels::{self, Power};
 use crate::access::room_state::{self, RoomStateRow, parse, state_content, state_event, state_name};
+use crate::access::rooms::successor;
 use crate::accounts::users::patch_attributes;
 use crate::chat::{checks, rooms};
 use crate::engine::command::Patch;
@@ -55,16 +56,11 @@ impl UpgradeRoom {
     }
 
     /// Returns the answer of the room's last upgrade, if it was this one and the caller is still in the new room.
-    fn earlier_answer<V: View>(&self, context: &Context<'_, V>, server_name: &str) -> Result<Option<EventId>, Fatal> {
+    fn earlier_answer<V: View>(&self, context: &Context<'_, V>) -> Result<Option<EventId>, Fatal> {
         let (read, who) = (context.read(), &context.caller);
         let tombstone = state_content(&read, self.room, TOMBSTONE)?;
-        if let Some(id) = tombstone["replacement_room"].as_str()
-            && let Some(room) = event_ids::parse_room_id(id, server_name)
-            && read.has_room(room)?
+        if let Some(room) = successor(&read, self.room, tombstone["replacement_room"].as_str())?
             && read.member(room, who.id, &who.name)?.is_some()
-            && read
-                .row(at::Predecessor { room })?
-                .is_some_and(|row| row.room == self.room)
             && let Some((point, create)) = state_event(&read, room, CREATE, "")?
             && create.sender == who.id
             && parse(create.inline_content())["room_version"] == self.version
@@ -94,7 +90,7 @@ impl Rules for UpgradeRoom {
         let found = NativeRoom::joined(&read, &context.caller, old)?.found;
         MatrixRefusal::FixedInNativeRoom.unless(found.is_matrix.0)?;
         let server_name = room_state::server_name(&read)?;
-        if let Some(answer) = self.earlier_answer(context, &server_name)? {
+        if let Some(answer) = self.earlier_answer(context)? {
             return Ok(Applied { answer, replayed: true });
         }
         let (power, before) = (
@@ -144,6 +140,7 @@ impl Idempotent for UpgradeRoom {
 fn copy_settings<V: View>(context: &mut Context<'_, V>, old: &RoomNameRow, new: RoomId) -> Result<String, Fatal> {
     let (from, mut row) = (context.read().room(old.room)?, context.read().room(new)?);
     (row.title, row.join, row.retention, row.posting) = (from.title, from.join, from.retention, from.posting);
+    row.attributes = from.attributes;
     let key = at::RoomName { name: &row.name };
     let mut found = context.read().require(key)?;
     (found.has_bans, found.is_direct_chat) = (old.has_bans, old.is_direct_chat);
@@ -233,8 +230,33 @@ fn record_authors<V: View>(context: &mut Context<'_, V>, room: RoomId, mut row: 
         }
     }
     context.put_invisible(at::Predecessor { room }, &row);
-    context.delete_invisible(at::RoomAuthors { room });
+    let authors = context
+        .read()
+        .row(at::RoomAuthors { room: row.room })?
+        .unwrap_or_default();
+    context.put_invisible(at::RoomAuthors { room }, &authors);
     title_author.map_or(Ok(()), |user| rooms::authors::record_title(context, room, user))
+}
+
+/// Makes `replaced_by` agree with a changed tombstone, so that an upgrade can be taken back.
+pub(crate) fn follow_tombstone<V: View>(
+    context: &mut Context<'_, V>,
+    found: &RoomNameRow,
+    content: &Value,
+) -> Result<(), Stop> {
+    if context.version < MATRIX_ROOMS || !found.is_matrix.0 {
+        return Ok(());
+    }
+    let (read, room) = (context.read(), found.room);
+    let mut row = read.room(room)?;
+    let name = match successor(&read, room, content["replacement_room"].as_str())? {
+        Some(new) => Some(read.room(new)?.name),
+        None if row.attributes.is_none() => return Ok(()),
+        None => None,
+    };
+    let patch = json!({ "replaced_by": name }).to_string();
+    patch_attributes(&mut row.attributes, Patch::Set(patch))?;
+    Ok(rooms::replace_settings(context, room, &row)?)
 }
 
 /// Tells `/v1` where the room goes on. If the caller may change the levels, the room also becomes read-only.

@@ -22,6 +22,7 @@ use crate::access::history::{MatrixRoomRow, Membership};
 use crate::access::room_state::state_event;
 use crate::access::rooms::takes_knocks;
 use crate::access::stays::History;
+use crate::accounts::blocks;
 use crate::chat::history::visibility::of_outsider;
 use crate::engine::prelude::*;
 use crate::entity::Role;
@@ -116,7 +117,14 @@ impl Snapshot<'_> {
                 .read
                 .unrestricted()
                 .require(at::Timeline { room, point: own.event })?;
-            return self.inline_event(room, own.event, row);
+            // Anybody can ban anybody from a room, so the reason would be a way around a block.
+            let is_removal = matches!(own.membership, Membership::Leave | Membership::Ban);
+            let hides_reason = is_removal && blocks::is_blocked(&self.read, row.sender, self.who.id)?;
+            let mut event = self.inline_event(room, own.event, row)?;
+            if hides_reason {
+                event.content = json!({ "membership": own.membership.word() }).to_string();
+            }
+            return Ok(event);
         };
         let content = json!({ "membership": own.membership.word(), "reason": "The room was deleted" });
         let mut event = self.new_event(EventId::new(room, own.event), self.who.id, deletion.at_ms, MEMBER)?;

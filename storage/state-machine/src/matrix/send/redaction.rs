@@ -4,7 +4,9 @@ use serde_json::{Value, json};
 
 use super::{html, state};
 use crate::access::event_ids::Point;
-use crate::access::event_kinds::{CREATE, ENCRYPTION, HISTORY_VISIBILITY, JOIN_RULES, NAME, POWER_LEVELS, RETENTION};
+use crate::access::event_kinds::{
+    CREATE, ENCRYPTION, HISTORY_VISIBILITY, JOIN_RULES, NAME, POWER_LEVELS, RETENTION, TOMBSTONE,
+};
 use crate::access::levels::{self, Power};
 use crate::access::roles::RoomAccess;
 use crate::access::room_state::{self, Relation, StoredContent, TimelineRow, Transaction, parse, state_event};
@@ -15,6 +17,7 @@ use crate::chat::reactions;
 use crate::engine::prelude::*;
 use crate::engine::version::{FORMATTING, MATRIX_ROOMS};
 use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::matrix::create::upgrade;
 use crate::matrix::timeline::{Timeline, kept_by_redaction, related_key};
 use crate::matrix::{NativeRoom, messages, run_native};
 use crate::policy::quota;
@@ -112,6 +115,10 @@ fn redact_rule<V: View>(
             MatrixRefusal::FixedInNativeRoom.unless(room.found.is_matrix.0)?;
             let (power, own_id) = (Power::of(&read, who, &room.found)?, room_state::id_of(&read, who.id)?);
             MatrixRefusal::LevelTooLow.unless(power.may_set_state(kind) && power.may_replace_levels(&own_id, &after))
+        }
+        TOMBSTONE if room.found.is_matrix.0 => {
+            MatrixRefusal::LevelTooLow.unless(Power::of(&read, who, &room.found)?.may_set_state(kind))?;
+            upgrade::follow_tombstone(context, &room.found, &after)
         }
         RETENTION if age_ms.is_some_and(|age_ms| before["max_lifetime"] == age_ms) => {
             state::set_retention(context, room, &after)

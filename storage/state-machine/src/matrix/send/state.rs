@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{
-    CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, NAME, PINNED_EVENTS, POWER_LEVELS, REDACTION, RETENTION,
+    CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, NAME, PINNED_EVENTS, POWER_LEVELS, REDACTION, RETENTION, TOMBSTONE,
 };
 use crate::access::levels::{self, Power};
 use crate::access::pinned;
@@ -18,13 +18,14 @@ use crate::chat::members::{self, PutMember};
 use crate::chat::pins::{self, PinMessage};
 use crate::chat::posting::UpdatePosting;
 use crate::chat::rooms::UpdateRoom;
-use crate::chat::rooms::retention::RetentionPatch;
+use crate::chat::rooms::retention::{self, RetentionPatch};
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
 use crate::engine::version::{MATRIX_ROOMS, STAYS, WRITE_GATE};
 use crate::entity::{Join, Role, Senders};
 use crate::fields;
 use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::matrix::create::upgrade;
 use crate::matrix::timeline::Timeline;
 use crate::matrix::{NativeRoom, audited, content, directory, messages, run_native, users};
 use crate::policy::quota;
@@ -78,6 +79,7 @@ pub(super) fn put<V: View>(
         (NAME, "") => set_title(context, room, content["name"].as_str())?,
         (JOIN_RULES, "") => set_join_rule(context, room, content)?,
         (PINNED_EVENTS, "") => set_pins(context, room, content)?,
+        (TOMBSTONE, "") => upgrade::follow_tombstone(context, &room.found, content)?,
         (CANONICAL_ALIAS, "") => directory::check_canonical(&read, id, content)?,
         (ENCRYPTION, "") => MatrixRefusal::InvalidValue.unless(content["algorithm"].is_string())?,
         (POWER_LEVELS, "") => {
@@ -131,11 +133,13 @@ pub(super) fn set_retention<V: View>(
 ) -> Result<(), Stop> {
     let (min, max) = (&content["min_lifetime"], &content["max_lifetime"]);
     let is_ordered = min.as_u64().unwrap_or(0) <= max.as_u64().unwrap_or(u64::MAX);
-    MatrixRefusal::InvalidValue.unless(is_ordered && [min, max].iter().all(|it| it.is_null() || it.is_u64()))?;
+    MatrixRefusal::InvalidLifetime.unless(is_ordered && [min, max].iter().all(|it| it.is_null() || it.is_u64()))?;
     let (age_ms, messages) = (max.as_u64().map_or(Patch::Remove, Patch::Set), Patch::Keep);
+    let patch = RetentionPatch { age_ms, messages };
+    MatrixRefusal::InvalidLifetime.unless(retention::check(&patch).is_ok())?;
     let update = UpdateRoom {
         room: room.name.clone(),
-        retention: Since(Patch::Set(RetentionPatch { age_ms, messages })),
+        retention: Since(Patch::Set(patch)),
         ..UpdateRoom::default()
     };
     run_native(context, update).map(drop)
