@@ -133,3 +133,15 @@ def test_a_block_hides_presence(team, session, state):
         ok(shy.request("PUT", "/v1/me/blocked/boss"))
         ok(shy.request("PUT", "/v1/presence", {"state": "away"}))
         assert next(states) == state
+
+
+def test_a_stream_gets_only_the_presence_that_it_watches(team):
+    room = team.weak.v1.create_room()
+    with team.weak.stream("/v1/stream") as weak, team.full.stream("/v1/stream?presence=owner") as full:
+        team.weak.say(room, "salt")
+        for events in (weak, full):
+            text_until(events, "salt")
+        ok(team.owner.request("PUT", "/v1/presence", {"state": "away", "status": "saffron"}))
+        text_until(full, "saffron")
+        team.weak.say(room, "pepper")
+        assert "saffron" not in text_until(weak, "pepper")

@@ -128,7 +128,7 @@ pub struct Typing {
 struct PresenceTable {
     users: HashMap<UserId, UserPresence>,
     /// The watchers of each user.
-    watched: HashMap<UserId, Vec<Watcher>>,
+    watched: HashMap<UserId, Vec<Arc<Watched>>>,
     next_watch: u64,
     changed: Option<broadcast::Sender<UserId>>,
 }
@@ -142,13 +142,9 @@ struct UserPresence {
     reported: PresenceView,
 }
 
-struct Watcher {
-    watch: u64,
-    watched: Arc<Watched>,
-}
-
 /// One user whose presence a listener watches.
 struct Watched {
+    watch: u64,
     listener: UserId,
     caller: Option<Caller>,
     user: UserId,
@@ -176,7 +172,7 @@ impl UserPresence {
 /// A subscription to the presence of some users. It ends when it is dropped.
 pub struct Watch {
     presence: Weak<Presence>,
-    watch: u64,
+    pub(super) watch: u64,
     people: Vec<Arc<Watched>>,
 }
 
@@ -293,17 +289,14 @@ impl Presence {
         known.next_watch += 1;
         let start_watching = |(user, name)| {
             let watched = Arc::new(Watched {
+                watch,
                 listener,
                 caller: caller.cloned(),
                 user,
                 name,
                 is_hidden: AtomicBool::new(false),
             });
-            let watcher = Watcher {
-                watch,
-                watched: Arc::clone(&watched),
-            };
-            known.watched.entry(user).or_default().push(watcher);
+            known.watched.entry(user).or_default().push(Arc::clone(&watched));
             watched
         };
         let people = people.into_iter().map(start_watching).collect();
@@ -373,8 +366,8 @@ impl PresenceTable {
             let _ = changed.send(user);
         }
         let watchers = self.watched.get(&user).into_iter().flatten();
-        let change = |watcher: &Watcher| PresenceChange {
-            watched: Arc::clone(&watcher.watched),
+        let change = |watched: &Arc<Watched>| PresenceChange {
+            watched: Arc::clone(watched),
             view: shown.clone(),
         };
         watchers.map(change).collect()
@@ -488,9 +481,12 @@ impl Service {
         }
         let changes = self.withhold_from_blocked(changes).await;
         for hub in self.hubs() {
-            let encode = |change: &PresenceChange| (change.watched.listener, (hub.encoding.presence)(change));
+            let encode = |change: &PresenceChange| {
+                let event = Ephemeral::Presence(change.watched.watch);
+                (change.watched.listener, event, (hub.encoding.presence)(change))
+            };
             let events = changes.iter().map(encode).collect();
-            hub.emit_to_users(Ephemeral::Presence, events, &[]).await;
+            hub.emit_to_users(events, &[]).await;
         }
     }
 
@@ -541,7 +537,7 @@ impl Service {
                     let data = (hub.encoding.signal)(&signal);
                     match to {
                         Some(user) => {
-                            hub.emit_to_users(Ephemeral::Signal, vec![(UserId(user), data)], &except)
+                            hub.emit_to_users(vec![(UserId(user), Ephemeral::Signal, data)], &except)
                                 .await
                         }
                         None => {

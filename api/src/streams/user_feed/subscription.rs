@@ -138,6 +138,7 @@ impl Subscription {
             extras,
         } = start;
         let watch = (!watches.is_empty()).then(|| app.presence.watch_as(user, Some(&caller), watches));
+        let extras = extras.with_watch(watch.as_ref());
         let mut this = Self {
             app,
             caller,

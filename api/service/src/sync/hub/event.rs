@@ -4,7 +4,7 @@ use bytes::Bytes;
 use quorate_client::wire::{Delta, FeedExtra};
 use quorate_state_machine::{FeedEvent, FeedEventBody, Message, Position, RoomChangeBody};
 
-use crate::sync::presence::PresenceChange;
+use crate::sync::presence::{PresenceChange, Watch};
 use crate::sync::signals::Signal;
 
 /// How a protocol encodes the events of a user feed.
@@ -23,7 +23,8 @@ pub struct Encoding {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Ephemeral {
     Typing,
-    Presence,
+    /// It goes only to the listener with this watch, because the sessions of one user can differ in rights.
+    Presence(u64),
     Delta,
     Signal,
 }
@@ -32,7 +33,7 @@ impl Ephemeral {
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Typing => "typing",
-            Self::Presence => "presence",
+            Self::Presence(_) => "presence",
             Self::Delta => "delta",
             Self::Signal => "signal",
         }
@@ -44,6 +45,7 @@ impl Ephemeral {
 pub struct Extras {
     deltas: bool,
     signals: bool,
+    watch: Option<u64>,
 }
 
 impl Extras {
@@ -51,12 +53,21 @@ impl Extras {
         Self {
             deltas: wanted.contains(&FeedExtra::Deltas),
             signals: wanted.contains(&FeedExtra::Signals),
+            watch: None,
         }
+    }
+
+    /// Adds the presence of the watched users.
+    #[doc(hidden)]
+    pub fn with_watch(self, watch: Option<&Watch>) -> Self {
+        let watch = watch.map(|it| it.watch);
+        Self { watch, ..self }
     }
 
     pub(super) fn wants(self, event: Ephemeral) -> bool {
         match event {
-            Ephemeral::Typing | Ephemeral::Presence => true,
+            Ephemeral::Typing => true,
+            Ephemeral::Presence(watch) => self.watch == Some(watch),
             Ephemeral::Delta => self.deltas,
             Ephemeral::Signal => self.signals,
         }

@@ -503,10 +503,11 @@ impl Index {
             };
             known.senders.retain(|sender| {
                 let bytes = sender.bytes.load(Ordering::Relaxed) + batch.bytes;
-                let fits = event == Ephemeral::Presence || bytes <= QUEUE_BYTES_MAX / 2;
-                match sender.extras.wants(event) && fits && sender.channel.capacity() > STEPS_MAX / 2 {
+                let (is_wanted, is_presence) = (sender.extras.wants(event), matches!(event, Ephemeral::Presence(_)));
+                let fits = is_presence || bytes <= QUEUE_BYTES_MAX / 2;
+                match is_wanted && fits && sender.channel.capacity() > STEPS_MAX / 2 {
                     true => sender.try_send(&batch),
-                    false => event != Ephemeral::Presence,
+                    false => !(is_wanted && is_presence),
                 }
             });
             if known.senders.is_empty() {

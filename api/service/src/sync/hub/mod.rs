@@ -181,9 +181,9 @@ impl Hub {
     }
 
     /// Sends events that are not stored, such as presence, to single users.
-    pub(super) async fn emit_to_users(&self, event: Ephemeral, all: Vec<(UserId, Bytes)>, except: &[UserId]) {
+    pub(super) async fn emit_to_users(&self, all: Vec<(UserId, Ephemeral, Bytes)>, except: &[UserId]) {
         if let Some(live) = self.live.lock().await.as_mut() {
-            for (to, data) in all {
+            for (to, event, data) in all {
                 live.index.emit_ephemeral(Recipients::User(to), except, event, data);
             }
         }
