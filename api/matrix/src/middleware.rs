@@ -16,6 +16,7 @@ use quorate_service::admission::body::{self, BodyRules, Received};
 use quorate_service::admission::budget::LARGE_BYTES;
 use quorate_service::admission::concurrency::{Class, ReservedConnection};
 use quorate_service::admission::offload::{self, Offload};
+use quorate_service::admission::rate_key::RateKey;
 use quorate_service::admission::response_budget;
 use quorate_service::auth::token;
 use quorate_service::config::Limits;
@@ -126,14 +127,22 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
     let Query(query) = Query::<Vec<(String, String)>>::try_from_uri(&parts.uri).map_err(Error::invalid)?;
     let token = access_token(&parts, &query);
     let (caller, app_service) = identify(app, server_name, token, &query, Level::Local).await?;
-    let noted = token.and_then(token::Noted::of);
+    let mut noted = token.and_then(token::Noted::of);
     let claimed = || caller.as_ref().ok().cloned();
     // Sign-ins and reads without a token are limited by their address.
     let is_limited = app_service
         .as_ref()
         .map_or(token.is_some(), |it| it.stored.registration.is_rate_limited);
+    let mut must_refresh = false;
     if service.user_rate.limiter.is_some() && is_limited {
-        service.user_rate.check(service.rate_key(claimed()).await.as_ref())?;
+        let key = service.rate_key(claimed()).await;
+        if let Err(error) = service.user_rate.check(key.as_ref()) {
+            // Anybody can use up the rate of unknown tokens. An expired access token then counts as no token.
+            must_refresh = key == Some(RateKey::Anonymous) && noted.take().is_some_and(|it| it.session.is_some());
+            if !must_refresh {
+                return Err(error.into());
+            }
+        }
     }
     service.concurrency.check_capacity(class)?;
     let (mut upload, mut received) = (None, Received::default());
@@ -161,6 +170,10 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
     let (caller, app_service) = match &caller {
         Err(error) if error.code == UNKNOWN_TOKEN => {
             identify(app, server_name, token, &query, Level::Linearizable).await?
+        }
+        _ if must_refresh => {
+            let error = Error::new(StatusCode::UNAUTHORIZED, UNKNOWN_TOKEN, "the token has expired");
+            (Err(error.with("soft_logout", true)), None)
         }
         _ => (caller.clone(), app_service),
     };

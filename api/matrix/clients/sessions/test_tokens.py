@@ -1,7 +1,7 @@
 """Refresh, login, OpenID and registration tokens, and what keeps a session alive."""
 
 from devices import FORBIDDEN, OWN_URL, PASSWORD, Device, enable_matrix, error_of, own_node
-from people import CLIENT, CLIENT_V1, ROOT, User, ok, text
+from people import CLIENT, CLIENT_V1, HTTP, ROOT, User, ok, text
 
 from support import URLS, until
 
@@ -38,6 +38,15 @@ def test_a_refresh_keeps_the_session_and_survives_a_lost_answer():
     assert (desk.status(), refresh(third).json()["soft_logout"]) == ("signed out", False)
 
 
+def test_a_client_that_refreshed_twice_at_once_may_keep_the_later_answer():
+    ada = Device.of_new_user("ada", password=PASSWORD)
+    first = ok(ada.login(refresh_token=True))
+    earlier, later = ok(refresh(first)), ok(refresh(first))
+    ok(refresh(earlier))
+    ok(refresh(later))
+    assert error_of(refresh(earlier)) == UNKNOWN
+
+
 def test_a_login_token_needs_the_password_and_works_once():
     ada = Device.of_new_user("ada", URLS[2], password=PASSWORD)
     assert ada.request("POST", f"{CLIENT_V1}/login/get_token", {}).status_code == 401
@@ -71,12 +80,24 @@ def test_whois_is_for_the_user_and_admins_and_an_unconfirmed_address_is_not_list
 
 def test_an_invite_link_opens_a_closed_sign_up_and_only_a_session_in_use_lasts(tmp_path):
     page = "https://example.org/help"
-    with own_node(tmp_path, "--sign-up", "closed", "--session-ttl", "5s", "--support-page", page) as root:
+    with own_node(tmp_path, "--sign-up", "closed", "--session-ttl", "20s", "--support-page", page) as root:
         enable_matrix(root)
         nobody = User("nobody", None, OWN_URL)
         assert nobody.get("/.well-known/matrix/support") == {"support_page": page}
         check_registration(root, nobody)
-        check_expiry(Device("ada", None, OWN_URL, None))
+        watcher = Device("ada", None, OWN_URL, None).another("WATCHER", ttl_ms=600_000)
+        room, pair = watcher.matrix.create_room(), ok(watcher.login(refresh_token=True))
+        script = watcher.sign_in(device_id="SCRIPT")
+    # The sessions keep their lifetime, but new access tokens last only a second.
+    with own_node(tmp_path, "--session-ttl", "2s"):
+        phone = until(lambda: after_expiry(watcher, pair, room))
+        assert (phone.status(), phone.request("GET", "/v1/me").status_code) == ("soft logout", 401)
+        ok(refresh(pair, OWN_URL))
+        before_ms = lead_ms(watcher)
+        until(lambda: ok(script.matrix.send(room, "Up")) and lead_ms(watcher) < before_ms)
+    with own_node(tmp_path, "--user-rate-limit", "1"):
+        until(lambda: User("", "made-up", OWN_URL).request("GET", f"{CLIENT}/devices").status_code == 429)
+        assert [phone.status(), phone.status()] == ["soft logout"] * 2
 
 
 def check_registration(root, nobody):
@@ -96,19 +117,14 @@ def check_registration(root, nobody):
     assert not is_valid(token)
 
 
-def check_expiry(ada):
-    watcher = ada.another("WATCHER", ttl_ms=600_000)
-    room, script, pair = watcher.matrix.create_room(), ada.sign_in(device_id="OLDER"), ok(ada.login(refresh_token=True))
-    phone = holder(ada, pair)
-    with phone.stream(f"{room.v1}/stream") as events:
-        # The stream ends when the access token expires.
-        list(events)
-    ok(script.matrix.send(room, "Up"))
-    assert (phone.status(), phone.request("GET", "/v1/me").status_code) == ("soft logout", 401)
-    ok(refresh(pair, OWN_URL))
+def after_expiry(user, pair, room):
+    """Refreshes, and reads a stream until the access token's expiry ends it. Fails if it expired before the stream."""
+    pair.update(ok(refresh(pair, OWN_URL)))
+    phone = holder(user, pair)
+    return HTTP.get(f"{OWN_URL}{room.v1}/stream", headers=phone.headers).is_success and phone
 
-    def is_renewed():
-        left_ms = {session["device"]: session["expires_in_ms"] for session in watcher.get("/v1/sessions")["sessions"]}
-        return left_ms["Matrix OLDER"] > left_ms.get(f"Matrix {phone.device_id}", 0)
 
-    until(is_renewed)
+def lead_ms(watcher):
+    """Returns by how much the watcher's session outlasts the script's."""
+    left_ms = {session["device"]: session["expires_in_ms"] for session in watcher.get("/v1/sessions")["sessions"]}
+    return left_ms["Matrix WATCHER"] - left_ms["Matrix SCRIPT"]

@@ -48,10 +48,10 @@ impl Rotation {
         self.pairs.iter().map(|pair| pair.access)
     }
 
-    /// Revokes all other refresh tokens at the first use of a pair.
+    /// Revokes the older refresh tokens. Newer ones stay, because a client may have refreshed twice at once.
     fn note_use(&mut self, access: TokenHash) {
-        if self.pairs.iter().any(|pair| pair.access == access && !pair.is_used) {
-            for pair in &mut self.pairs {
+        if let Some(used) = self.pairs.iter().position(|pair| pair.access == access) {
+            for pair in &mut self.pairs[..=used] {
                 pair.is_used = true;
                 pair.refresh = pair.refresh.filter(|_| pair.access == access);
             }
