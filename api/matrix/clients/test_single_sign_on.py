@@ -306,7 +306,9 @@ def test_a_verified_address_links_once_and_a_name_never(nodes, issuer, monkeypat
     with monkeypatch.context() as patch:
         patch.setattr(issuer, "is_throttled", True)
         assert "try again" in log_in(issuer.login_token(person)).json()["error"]
-    assert name_of(issuer.sign_in(person, email=claims["email"].upper(), info=claims)) == name
+    linked = issuer.sign_in(person, email=claims["email"].upper(), info=claims)
+    assert name_of(linked) == name
+    assert [it["address"].lower() for it in linked.get(f"{CLIENT}/account/3pid")["threepids"]] == [claims["email"]]
     assert name_of(issuer.sign_in(token(), **claims)) != name
 
 

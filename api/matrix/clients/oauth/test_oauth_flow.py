@@ -192,12 +192,15 @@ def test_an_app_is_no_admin_and_gets_no_other_credential(nodes, page):
         ("POST", f"{own}/sessions", {}),
         ("POST", f"{own}/keys", {"name": "bot"}),
         ("PATCH", own, {"password": "another long password"}),
+        ("PATCH", own, {"email": "eve@example.org"}),
+        ("PATCH", own, {"user": unique("eve")}),
         ("POST", "/v1/me/totp/begin", {}),
         ("DELETE", own),
         ("POST", f"{CLIENT_V1}/login/get_token", auth),
         ("POST", f"{OAUTH}/account?action=org.matrix.cross_signing_reset"),
     ]:
         assert phone.request(*request).status_code == 403, request
+    assert not phone.get(f"{CLIENT}/capabilities")["capabilities"]["m.get_login_token"]["enabled"]
     key = ok(page.request("POST", f"{own}/keys", {"name": "bot"}))["token"]
     lent = ok(page.request("POST", f"/v1/users/{nodes.user('bob').name}/sessions", {}))["token"]
     for caller in (phone, User("", key, URLS[0]), User("", lent, URLS[0])):

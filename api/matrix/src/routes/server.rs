@@ -37,12 +37,13 @@ pub(super) async fn versions(_: &Call<'_>) -> Reply {
 
 pub(super) async fn capabilities(call: &Call<'_>) -> Reply {
     let methods = call.read_local(false, |state| Ok(state.sign_in_methods()?)).await?;
-    let has_login_tokens = methods.has_password && tokens::has_upgraded(call).await?;
+    let takes_password = methods.has_password && !methods.is_oauth;
+    let has_login_tokens = takes_password && tokens::has_upgraded(call).await?;
     let versions = call.read_local(false, |state| Ok(state.room_versions()?)).await?;
     let available: Value = versions.iter().map(|version| (*version, "stable")).collect();
     reply(json!({ "capabilities": {
         "m.room_versions": { "default": ROOM_VERSION, "available": available },
-        "m.change_password": { "enabled": methods.has_password && !methods.is_oauth },
+        "m.change_password": { "enabled": takes_password },
         "m.get_login_token": { "enabled": has_login_tokens },
         "m.3pid_changes": { "enabled": false },
     }}))

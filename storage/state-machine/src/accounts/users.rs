@@ -10,6 +10,7 @@
 use crate::accounts::grants::dismissal::{self, Grant};
 use crate::accounts::issuers::imported;
 use crate::accounts::mail::addresses;
+use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{confirmation, factors, former_accounts, password_reset};
 use crate::engine::command::Patch;
@@ -583,6 +584,11 @@ pub(super) fn update_keeping<V: View>(
         Patch::Set(value) => row.display_name = value,
     }
     patch(&mut row.email, email);
+    // Users sign in with their name or their address.
+    if (row.name != before.name || row.email != before.email) && confirmation::is_app(&context.read(), &context.caller)?
+    {
+        return Err(AccountRefusal::OnlyInPage.into());
+    }
     let had_uri = avatar != Patch::Keep && remove_avatar_uri(context, id)?;
     patch(&mut row.avatar.0, avatar);
     // Removing the password always ends the user's sessions, even those of a user who never had a password.
