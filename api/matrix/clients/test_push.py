@@ -2,6 +2,7 @@
 
 import re
 import socket
+import time
 from contextlib import ExitStack, suppress
 
 import pytest
@@ -176,6 +177,34 @@ def test_the_count_is_the_number_of_unread_rooms(gateway, ada, bob):
     ok(bob.matrix.mark_read(bob.last_message(first)))
     until(lambda: phone.pushes()[-1]["counts"] == {"unread": 1})
     assert count_after(second) == 1
+    ok(bob.v1.send(second, "Yes"))
+    until(lambda: phone.pushes()[-1]["counts"] == {"unread": 0})
+
+
+@long
+def test_a_new_leader_lowers_the_count_that_the_old_one_has_sent(nodes, gateway):
+    leader = nodes.leader()
+    ada, bob = (nodes.user(name, node=(leader + 1) % 3) for name in ("ada", "bob"))
+    room, phone = room_of(ada, bob), Phone(bob, gateway)
+    message = ada.say(room, "Tea?")
+    phone.receive(message.event_id)
+    with nodes.without(leader):
+        until(lambda: ada.matrix.redact(message).is_success)
+        until(lambda: phone.pushes()[-1]["counts"] == {"unread": 0})
+
+
+@long
+@pytest.mark.timeout(180)
+def test_an_interrupted_message_notifies_once(gateway, ada, bob):
+    room, phone = room_of(ada, bob), Phone(bob, gateway)
+    ok(ada.request("POST", f"{room.v1}/messages", {"text": "Green", "streaming": True}))
+    message = ada.last_message(room)
+    # A message is interrupted after a minute without an append.
+    time.sleep(60)
+    phone.receive(message.event_id)
+    ok(ada.request("PATCH", message.v1, {"text": "Green tea", "streaming": False}))
+    phone.receive(ada.say(room, "last").event_id)
+    assert [it["content"]["body"] for it in phone.notifications()] == ["Green", "last"]
 
 
 def test_a_streamed_message_notifies_once_with_its_whole_text(gateway, ada, bob):

@@ -84,7 +84,7 @@ impl Tasks {
                 let service = Arc::clone(&app.service);
                 Arc::new(Leader {
                     counts: Arc::clone(&app.counts),
-                    badges: Badges::default(),
+                    badges: Badges::new(replica.status().position.revision),
                     service,
                     server_name,
                 })

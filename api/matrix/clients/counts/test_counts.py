@@ -70,3 +70,36 @@ def test_a_long_backlog_keeps_its_mention_and_a_native_send_clears_it(ada, bob, 
     assert counts(bob, room) == {"main": (500, 1)}
     ok(bob.request("POST", f"{room.v1}/messages", {"text": "Enough"}))
     assert counts(bob, room) == {"main": (0, 0)}
+
+
+def test_what_a_native_send_has_read_stays_read_after_a_matrix_send(ada, bob, room):
+    send(ada, room, text("Tea?"))
+    assert counts(bob, room) == {"main": (1, 0)}
+    ok(bob.v1.send(room, "Yes"))
+    send(ada, room, text("Cake?"))
+    send(bob, room, text("No"))
+    assert counts(bob, room) == {"main": (1, 0)}
+
+
+def test_a_receipt_without_a_thread_clears_the_native_threads_too(ada, bob, room):
+    replies = [ada.say(room, "Yes", bob.say(room, "Tea?")) for _ in range(3)]
+    ok(bob.matrix.mark_read(replies[1]))
+    assert bob.get("/v1/unread")["thread_unread"] == 1
+
+
+def test_a_native_receipt_clears_the_mention_of_an_edit(ada, bob, room):
+    message = ada.say(room, "Tea?")
+    ok(bob.v1.mark_read(message))
+    ok(ada.request("PATCH", message.v1, {"text": "Tea, Bob?", "mentions": [bob.name]}))
+    assert counts(bob, room) == {"main": (1, 1)}
+    ok(bob.v1.mark_read(message))
+    assert counts(bob, room) == {"main": (0, 0)}
+
+
+def test_many_private_receipts_clear_only_their_own_threads(ada, bob, room):
+    for messages in [{"text": "Tea?"}] * 23, [{"text": "Green", "thread": seq} for seq in range(1, 24)]:
+        ok(ada.request("POST", f"{room.v1}/messages/batch", {"messages": messages}))
+    ids = [event["event_id"] for event in bob.events(room)[-46:]]
+    for root, reply in zip(ids[1:23], ids[24:], strict=True):
+        ok(bob.request("POST", f"{room.matrix}/receipt/m.read.private/{reply}", {"thread_id": root}))
+    assert counts(bob, room, True) == {"main": (23, 0), ids[0]: (1, 0)}

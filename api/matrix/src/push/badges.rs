@@ -22,13 +22,21 @@ const REPEATED_REVISIONS: u64 = 2000;
 /// With more pushers than this, all numbers are forgotten. Each pusher may then get its number once more.
 const PUSHERS_MAX: usize = 100_000;
 
-/// The number that each pusher got last. The lock is held only to read or write one.
-#[derive(Default)]
-pub(crate) struct Badges(Mutex<HashMap<(UserId, Revision), u64>>);
+pub(crate) struct Badges {
+    /// The number that each pusher got last. The lock is held only to read or write one.
+    shown: Mutex<HashMap<(UserId, Revision), u64>>,
+    /// When this node began to lead. An older pusher may have got any number from another leader.
+    began: Revision,
+}
 
 impl Badges {
+    pub(crate) fn new(began: Revision) -> Self {
+        let shown = Mutex::default();
+        Self { shown, began }
+    }
+
     fn lock(&self) -> MutexGuard<'_, HashMap<(UserId, Revision), u64>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.shown.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn get(&self, user: UserId, pusher: &Pusher) -> Option<u64> {
@@ -84,14 +92,16 @@ async fn send_after(leader: &Arc<Leader>, mut after: Revision) -> Result<Revisio
     Ok(after)
 }
 
-/// Returns the pushers whose number is too high. One whose number is unknown gets it when the user has read something.
+/// Returns the pushers whose number may be too high. A new one that has got none gets it when the user has read something.
 fn outdated(leader: &Leader, state: &Snapshot<'_>, user: UserId, read_rev: Revision) -> Result<Vec<Pusher>, Stop> {
     let Some(own) = state.as_user(user)? else {
         return Ok(Vec::new());
     };
     let is_above = |pusher: &Pusher, badge: u64| {
         let shown = leader.badges.get(user, pusher);
-        shown.map_or(pusher.created_rev < read_rev, |shown| shown > badge)
+        shown.map_or(pusher.created_rev < read_rev.max(leader.badges.began), |shown| {
+            shown > badge
+        })
     };
     let mut pushers = own.pushers(true)?;
     if !pushers.iter().any(|pusher| is_above(pusher, 0)) {

@@ -233,6 +233,8 @@ impl Search<'_> {
                 self.events.push(unread);
             }
         }
+        let marks = &self.marks;
+        self.events.retain(|event| marks.get(&event.root) < Some(&event.point));
         self.events
             .sort_by_key(|event| std::cmp::Reverse((event.is_highlight, event.point)));
         self.events.dedup_by_key(|event| event.point);
@@ -243,10 +245,12 @@ impl Search<'_> {
     fn add(&mut self, event: &Event) -> Result<(), Fatal> {
         let (counter, point, root) = (self.counter, event.id.point, self.room.root_of(event)?);
         counter.user.add_work(1);
-        if !counter.is_exhausted()
-            && self.is_unread(point, root)?
-            && let Some(is_highlight) = counter.user.highlights(self.room, event, &mut self.facts)?
-        {
+        if counter.is_exhausted() || !self.is_unread(point, root)? {
+            return Ok(());
+        }
+        if self.room.is_read_by_sending(event, root)? {
+            self.marks.insert(root, point);
+        } else if let Some(is_highlight) = counter.user.highlights(self.room, event, &mut self.facts)? {
             self.events.push(Unread {
                 point,
                 root,

@@ -329,7 +329,8 @@ fn put<V: View>(context: &mut Context<'_, V>, receipt: Receipt, where_possible: 
     }
     let now = ReadState::of(&tail, &member);
     let (to, delivered) = (receipt.read.unwrap_or_default(), receipt.delivered.unwrap_or_default());
-    if member.has_edit_mentions.0 && to >= now.read {
+    let reads_edits = member.has_edit_mentions.0 && to >= now.read;
+    if reads_edits {
         member.has_edit_mentions = Since(false);
         context.delete_if_any(&KeyGroup::of::<at::EditMention>((room, member.user)))?;
     } else if to <= now.read && delivered <= now.delivered {
@@ -348,7 +349,7 @@ fn put<V: View>(context: &mut Context<'_, V>, receipt: Receipt, where_possible: 
     context.put(at::Member { room, user: &name }, &member);
     context.put(at::RoomTail { room }, &tail);
     context.touch(Touched::Receipt { room, user });
-    if to > now.read {
+    if to > now.read || reads_edits {
         context.announce(Change::Read(room, None, to))?;
     }
     Ok(())

@@ -778,6 +778,9 @@ keys! {
     MatrixMember { user: UserId, room: RoomId } = 0xdb, MatrixMemberRow = 192, User;
     /// A member's Matrix receipts.
     MatrixReceipts { room: RoomId, user: UserId } = 0xdc, MatrixReceiptsRow = 193, Room;
+    /// A member's private receipts in threads that newer receipts have replaced.
+    #[doc(hidden)]
+    ReplacedReceipts { room: RoomId, user: UserId } = 0x44, ReplacedReceiptsRow = 15, Room;
     /// An item of a user's account data. Room 0 stands for the items that belong to no room.
     AccountData<'a> { user: UserId, room: RoomId, kind: &'a str } = 0xdd, AccountDataRow = 194, User => account_data / 16;
     /// The event that a device sent under a transaction id, keyed by the day on the replicated clock.

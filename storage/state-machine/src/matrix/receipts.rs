@@ -2,11 +2,12 @@
 
 use serde_json::json;
 
+use super::push_rules::COUNTS;
 use super::rows::Receipt;
 use super::timeline::Timeline;
 use super::{NativeRoom, account_data, content, messages, run_native};
 use crate::access::event_ids::{EventId, Point};
-use crate::access::event_kinds::FULLY_READ;
+use crate::access::event_kinds::{FULLY_READ, MESSAGE};
 use crate::chat::history::visibility;
 use crate::chat::receipts::{self, PutReceipts, RECEIPT_BROADCAST_MEMBERS_MAX};
 use crate::chat::threads::{ReadThread, last_reply_through};
@@ -16,6 +17,12 @@ use crate::lists::refusals::matrix::MatrixRefusal;
 
 /// The maximum number of a member's receipts in a room: one for each thread and type. A new one replaces the oldest.
 pub(super) const MEMBER_RECEIPTS_MAX: usize = 20;
+/// The counts remember this many replaced private receipts. The thread of an older one may count again.
+const REPLACED_RECEIPTS_MAX: usize = 500;
+/// A receipt without a thread moves the native position in this many of the last answered threads.
+const READ_THREADS_MAX: usize = 200;
+/// A native receipt for the last message covers the edits among this many of the last events.
+const READ_EDITS_MAX: usize = 20;
 /// The thread id of the messages that are in no thread.
 pub(super) const MAIN: &str = "main";
 
@@ -54,7 +61,10 @@ impl Rules for PutReadMarkers {
         }
         // The native command must come first, because receipts share a revision and so must not end one.
         if let Some(point) = self.public {
-            move_native_receipt(context, (room, name), self.thread.as_deref(), point)?;
+            move_native_receipt(context, (room, name.clone()), self.thread.as_deref(), point)?;
+            if self.thread.is_none() && context.version >= COUNTS {
+                read_followed_threads(context, (room, &name), point)?;
+            }
         }
         let mut timeline = Timeline::require(context, room)?;
         for (point, is_private) in [(self.public, false), (self.private, true)] {
@@ -108,6 +118,33 @@ fn move_native_receipt<V: View>(
     Ok(())
 }
 
+/// Moves the native position in the followed threads that were answered since the caller's last receipt without a thread.
+fn read_followed_threads<V: View>(
+    context: &mut Context<'_, V>,
+    (room, name): (RoomId, &str),
+    point: Point,
+) -> Result<(), Stop> {
+    let (read, user) = (context.read(), context.caller.id);
+    let own = read.row(at::MatrixReceipts { room, user })?.unwrap_or_default().0;
+    let before = own.iter().find(|it| it.thread.is_none() && !it.is_private);
+    let first = before.and_then(|it| it.event.seq()).unwrap_or_default();
+    let last = last_seq_through(&read, room, point)?;
+    let [from, to] = [first, Seq(u64::MAX)].map(|seq| at::LastAnswer { room, seq });
+    let answered = read.rows(from..to, true, READ_THREADS_MAX)?;
+    for thread in answered.into_iter().map(|(_, row)| row.thread) {
+        if context.read().row(at::Follow { room, user, thread })?.is_none() {
+            continue;
+        }
+        let Some(reply) = last_reply_through(&context.read(), (room, thread), last)? else {
+            continue;
+        };
+        let (room, seq) = (name.to_owned(), reply.seq);
+        // Unlike `run_native`, this stays in the revision.
+        context.run(ReadThread { room, thread, seq }.into(), false)?;
+    }
+    Ok(())
+}
+
 /// Returns the last message that is not after the event at this point, which must exist.
 pub(super) fn last_seq_through<V: View + ?Sized>(
     read: &Reader<'_, V>,
@@ -132,7 +169,34 @@ impl<V: View> Timeline<'_, '_, V> {
             return Ok(());
         };
         let thread = root.flatten().map(|root| EventId::new(room, root).to_string());
+        // A native receipt names only messages, but its user has seen them with their edits.
+        let mut later = Vec::new();
+        if self.context.version >= COUNTS && thread.is_none() && seq == read.tail(room)?.last_seq {
+            let [from, to] = [point, Point::END].map(|point| at::Timeline { room, point });
+            later = read.unrestricted().rows(from..to, true, READ_EDITS_MAX)?;
+        }
+        if let Some((edit, _)) = later.iter().find(|(_, event)| event.kind == MESSAGE) {
+            self.put_receipt(user, edit.point, true, None)?;
+        }
         self.put_receipt(user, point, false, thread)
+    }
+
+    /// Keeps a replaced receipt for the counts. A public one needs no row, because it has moved the native position.
+    fn keep_replaced(&mut self, user: UserId, receipt: &Receipt) -> Result<(), Fatal> {
+        let room = self.room;
+        let root = receipt.thread.as_deref().and_then(|root| EventId::parse_in(room, root));
+        let Some(root) = root.filter(|_| receipt.is_private && self.context.version >= COUNTS) else {
+            return Ok(());
+        };
+        let key = at::ReplacedReceipts { room, user };
+        let mut row = self.context.read().row(key)?.unwrap_or_default();
+        row.0.retain(|&(other, event)| other != root || event > receipt.event);
+        if row.0.len() >= REPLACED_RECEIPTS_MAX {
+            row.0.remove(0);
+        }
+        row.0.push((root, receipt.event));
+        self.context.put_invisible(key, &row);
+        Ok(())
     }
 
     fn put_receipt(
@@ -152,7 +216,8 @@ impl<V: View> Timeline<'_, '_, V> {
         row.0.retain(|other| !is_same(other));
         if row.0.len() >= MEMBER_RECEIPTS_MAX {
             let is_in_thread = |receipt: &Receipt| receipt.thread.as_ref().is_some_and(|thread| thread != MAIN);
-            row.0.remove(row.0.iter().position(is_in_thread).unwrap_or(0));
+            let replaced = row.0.remove(row.0.iter().position(is_in_thread).unwrap_or(0));
+            self.keep_replaced(user, &replaced)?;
         }
         let (at_ms, rev) = (self.at_ms, self.rev);
         row.0.push(Receipt {

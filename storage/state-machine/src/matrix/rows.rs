@@ -56,6 +56,10 @@ pub(crate) struct AnnotationsRow(pub(super) Vec<(String, Point)>);
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct MatrixReceiptsRow(pub(super) Vec<Receipt>);
 
+/// The root of each thread and its last read event, oldest receipt first.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
+pub(crate) struct ReplacedReceiptsRow(pub(super) Vec<(Point, Point)>);
+
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 #[non_exhaustive]
 pub struct Receipt {

@@ -304,6 +304,9 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         self.context.put_invisible(at::MatrixMember { user, room }, &row);
         if !is_joined {
             self.context.delete_invisible(at::MatrixReceipts { room, user });
+            if self.context.read().row(at::ReplacedReceipts { room, user })?.is_some() {
+                self.context.delete_invisible(at::ReplacedReceipts { room, user });
+            }
         }
         self.store(Touched::MatrixMember { room, user, is_joined });
         Ok(event)

@@ -108,6 +108,11 @@ impl Snapshot<'_> {
                         add(user, Revision(0))
                     }
                     Touched::AccountData { user, .. } | Touched::Receipt { user, .. } => add(user, change.rev),
+                    // Sending may mark the room as read.
+                    Touched::Messages { room, last: seq, .. } => {
+                        let message = self.read.unrestricted().row(at::Message { room, seq })?;
+                        add(message.map_or(UserId::ROOT, |message| message.sender), Revision(0));
+                    }
                     Touched::Timeline { room } => changed.extend([room]),
                     Touched::Redacted { room, .. } => redacted.extend([room]),
                     _ => {}

@@ -74,23 +74,16 @@ impl RoomView<'_> {
         let mut through = in_thread.max(last_of(&own, None));
         // Newer receipts may have replaced that of the thread. Only a public one has left a native position.
         let may_be_replaced = root.is_some() && in_thread == Point::START && own.len() >= MEMBER_RECEIPTS_MAX;
-        let oldest = own
-            .iter()
-            .find(|it| it.thread.as_ref().is_some_and(|thread| thread != MAIN));
-        if let Some(oldest) = oldest.filter(|oldest| may_be_replaced && oldest.is_private) {
-            through = through.max(Point::before(oldest.rev));
-        }
-        let native = match root.map(Point::seq) {
-            None => self
-                .own_member_row()?
-                .map(|member| ReadState::of(&self.tail, &member).read),
-            Some(Some(thread)) => self
+        if root.is_some() && own.len() >= MEMBER_RECEIPTS_MAX {
+            let replaced = self
                 .snapshot
                 .read
-                .row(at::ThreadRead { room, user, thread })?
-                .map(|row| row.seq),
-            Some(None) => None,
-        };
+                .row(at::ReplacedReceipts { room, user })?
+                .unwrap_or_default();
+            let in_thread = replaced.0.into_iter().filter(|(other, _)| Some(*other) == root);
+            through = in_thread.map(|(_, event)| event).fold(through, Point::max);
+        }
+        let native = self.native_position(root)?;
         let Some(seq) = native.filter(|_| native > through.seq()) else {
             return Ok(through);
         };
@@ -105,6 +98,29 @@ impl RoomView<'_> {
             }
         }
         Ok(through.max(Point::of_message(message.head.created_rev, seq, 0)))
+    }
+
+    fn native_position(&self, root: Option<Point>) -> Result<Option<Seq>, Fatal> {
+        let (read, room, user) = (&self.snapshot.read, self.id, self.snapshot.who.id);
+        Ok(match root.map(Point::seq) {
+            None => self
+                .own_member_row()?
+                .map(|member| ReadState::of(&self.tail, &member).read),
+            Some(Some(thread)) => read.row(at::ThreadRead { room, user, thread })?.map(|row| row.seq),
+            Some(None) => None,
+        })
+    }
+
+    /// Returns whether the caller has sent this event through `/v1`, and so has read its thread up to it.
+    /// [`Self::read_through`] no longer sees that once the caller has sent a later one through Matrix.
+    #[doc(hidden)]
+    pub fn is_read_by_sending(&self, event: &Event, root: Option<Point>) -> Result<bool, Fatal> {
+        let is_own = event.sender_number == self.snapshot.who.id && event.redacted_by.is_none();
+        let Some(seq) = event.id.point.seq().filter(|_| is_own) else {
+            return Ok(false);
+        };
+        let original = self.content().row(at::Original { room: self.id, seq })?;
+        Ok(!matches!(original, Some(OriginalRow::Event(_))) && self.native_position(root)? >= Some(seq))
     }
 
     /// Returns the root of the thread that an event is in. An edit or a reaction is in the thread of its target.
