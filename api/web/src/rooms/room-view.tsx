@@ -8,6 +8,7 @@ import { PublicRoom } from "./public-room.js";
 import { type Reports, useReports } from "./reports.js";
 import { RoomHeader } from "./room-header.js";
 import { type Side, hrefOf } from "../routing/route.js";
+import { Successor } from "./successor.js";
 import { t } from "../texts.js";
 import { Topic } from "./topic.js";
 
@@ -81,6 +82,7 @@ function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">)
         <Topic of={room.summary} />
         <MessageList room={room} at={typeof side === "number" ? undefined : at} />
         <Typing names={room.typing} />
+        <Successor of={room.summary} />
         <Composer room={room} autoFocus />
       </main>
       {typeof side === "number" ? (

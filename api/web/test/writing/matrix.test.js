@@ -4,20 +4,41 @@ import { json } from "node:stream/consumers";
 import { describe, test } from "node:test";
 import { LONG } from "../../../sdk/typescript/test/until.js";
 
-describe("Matrix formatting in the page", LONG, async () => {
+describe("Matrix in the page", LONG, async () => {
   const { until } = await import("../browser.js");
   const { PHONE, checkAppearance, useFixture } = await import("../fixture.js");
   const fixture = useFixture({ settings: ["--outgoing-allow", "127.0.0.1/32"] });
 
-  test("a Matrix message shows its formatting, and its spoiler after a click", async (t) => {
+  async function matrixOf(user) {
     await fixture.cluster.root.post("/v1/matrix", { body: { server_name: "localhost" } });
-    const ann = await fixture.newUser(t, "ann");
-    await ann.create({ room: "films", kind: "group" });
-    const matrix = async (method, path, body) => {
-      const headers = { authorization: `Bearer ${ann.quorate.session.token}` };
+    return async (method, path, body) => {
+      const headers = { authorization: `Bearer ${user.quorate.session.token}` };
       const url = `${fixture.cluster.urls[0]}/_matrix/client/v3/${path}`;
       return (await fetch(url, { method, headers, body: JSON.stringify(body) })).json();
     };
+  }
+
+  test("an upgraded room leads to the new one", async (t) => {
+    const [matrix, ben] = [await matrixOf(await fixture.newUser(t, "ida")), await fixture.newUser(t, "ben")];
+    const nameOf = (id) => `matrix:${parseInt(id.slice(1))}`;
+    let old;
+    await until(async () => (old = (await matrix("POST", "createRoom", { invite: ["@ben:localhost"] })).room_id));
+    await ben.join(nameOf(old));
+    const page = await fixture.open(t, ben, `#/room/${nameOf(old)}`);
+    const next = (await matrix("POST", `rooms/${old}/upgrade`, { new_version: "11" })).replacement_room;
+    const button = page.getByRole("button", { name: "Join the new room" });
+    await button.click();
+    await page.getByText("You need an invitation").waitFor();
+    await matrix("POST", `rooms/${next}/invite`, { user_id: "@ben:localhost" });
+    await matrix("PUT", `rooms/${next}/send/m.room.message/1`, { msgtype: "m.text", body: "Here now" });
+    await button.click();
+    await page.locator(".qr-text", { hasText: "Here now" }).waitFor();
+  });
+
+  test("a Matrix message shows its formatting, and its spoiler after a click", async (t) => {
+    const ann = await fixture.newUser(t, "ann");
+    await ann.create({ room: "films", kind: "group" });
+    const matrix = await matrixOf(ann);
     let room;
     await until(async () => (room = (await matrix("GET", "joined_rooms")).joined_rooms?.[0]));
     await matrix("PUT", `rooms/${room}/send/m.room.message/1`, {
