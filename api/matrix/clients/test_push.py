@@ -179,6 +179,9 @@ def test_the_count_is_the_number_of_unread_rooms(gateway, ada, bob):
     assert count_after(second) == 1
     ok(bob.v1.send(second, "Yes"))
     until(lambda: phone.pushes()[-1]["counts"] == {"unread": 0})
+    assert count_after(first) == 1
+    ok(ada.request("DELETE", first.v1))
+    until(lambda: phone.pushes()[-1]["counts"] == {"unread": 0})
 
 
 @long

@@ -111,9 +111,11 @@ impl<'a> Counter<'a> {
             .max(own.member_since.unwrap_or_default())
             .next();
         let (key, end) = ((state.me(), room.id), Point::after(state.position.revision));
-        let settings = self
-            .settings
-            .get_or_init(|| hash((rules.changes().to_string(), ignored.ids())));
+        let settings = self.settings.get_or_init(|| {
+            // Rules that remember their changes keep their effect on earlier events.
+            let changes = (rules.valid_from().0 == 0).then(|| rules.changes().to_string());
+            hash((changes, ignored.ids()))
+        });
         let settings = hash((settings, state.position.epoch, own.joined, level));
         let known = self
             .cache

@@ -115,6 +115,18 @@ impl Snapshot<'_> {
                     }
                     Touched::Timeline { room } => changed.extend([room]),
                     Touched::Redacted { room, .. } => redacted.extend([room]),
+                    Touched::RoomDeleted { room } => {
+                        // The room's list of members is gone.
+                        let user_of = |key: &[u8], _: PushersRow| Ok(at::Pushers::decode(key)?.user);
+                        for user in self
+                            .read
+                            .map_group(&KeyGroup::all::<at::Pushers>(), usize::MAX, user_of)?
+                        {
+                            if self.read.row(at::MatrixMember { user, room })?.is_some() {
+                                add(user, Revision(0));
+                            }
+                        }
+                    }
                     _ => {}
                 }
             }
