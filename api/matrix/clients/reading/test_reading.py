@@ -115,6 +115,17 @@ def test_a_thread_counts_neither_redacted_replies_nor_blocked_users(ada, bob):
     assert counts() == [1, 2]
 
 
+def test_a_thread_counts_custom_events(ada):
+    room = ada.matrix.create_room()
+    root, sent = ada.say(room, "Chess?"), []
+    for kind in ("org.example.move", "m.room.message", "org.example.move"):
+        sent.append(ok(ada.matrix.send_event(room, kind, text("e4") | related("m.thread", root.event_id)))["event_id"])
+        [listed] = ada.get(f"{CLIENT_V1}/rooms/{room.id}/threads")["chunk"]
+        thread = listed["unsigned"]["m.relations"]["m.thread"]
+        assert (thread["count"], thread["latest_event"]["event_id"]) == (len(sent), sent[-1])
+    assert ids(ada.matrix.relations(root, "m.thread")) == sent[::-1]
+
+
 def test_an_outsider_follows_a_room_while_it_is_world_readable(ada, bob):
     room = ada.matrix.create_room("world_readable")
     token, began = bob.get(f"{room.matrix}/initialSync")["messages"]["end"], time.monotonic()

@@ -52,7 +52,7 @@ impl ThreadRow {
     }
 
     /// Returns the last reply from before cluster version 5, or 0. Mentions up to it may have no [`at::ThreadMention`].
-    fn unindexed_through(&self) -> Seq {
+    pub(crate) fn unindexed_through(&self) -> Seq {
         self.unindexed_through.0.unwrap_or(self.last_seq)
     }
 
@@ -76,7 +76,7 @@ impl ThreadRow {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ReplyRow {
     /// The reply's number within its thread, starting at 1.
-    number: u64,
+    pub(crate) number: u64,
 }
 
 /// Maps the last reply of a thread to the thread, so that threads can be listed by latest activity.

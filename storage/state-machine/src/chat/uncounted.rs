@@ -56,8 +56,21 @@ impl Uncounted {
     }
 
     pub(crate) fn contains<V: View + ?Sized>(self, read: &Reader<'_, V>, number: u64) -> Result<bool, Fatal> {
-        let row = read.row(self.key(number / BLOCK_NUMBERS))?.unwrap_or_default();
-        let word = row.words.get((number % BLOCK_NUMBERS / WORD_BITS) as usize);
+        self.contains_cached(read, number, &mut None)
+    }
+
+    /// Like [`Self::contains`], for many numbers in order. `cache` keeps the last block.
+    pub(crate) fn contains_cached<V: View + ?Sized>(
+        self,
+        read: &Reader<'_, V>,
+        number: u64,
+        cache: &mut Option<(u64, UncountedRow)>,
+    ) -> Result<bool, Fatal> {
+        let (block, index) = (number / BLOCK_NUMBERS, (number % BLOCK_NUMBERS / WORD_BITS) as usize);
+        if cache.as_ref().is_none_or(|(cached, _)| *cached != block) {
+            *cache = Some((block, read.row(self.key(block))?.unwrap_or_default()));
+        }
+        let word = cache.as_ref().and_then(|(_, row)| row.words.get(index));
         Ok(word.is_some_and(|word| (word >> (number % WORD_BITS)) & 1 == 1))
     }
 

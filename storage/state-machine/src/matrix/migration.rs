@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::rows::{AccountDataRow, OriginalRow};
+use super::rows::{AccountDataRow, OriginalRow, RelatedRow};
 use super::timeline::{Timeline, referrers};
 use super::{ignoring, messages, send, uploads};
 use crate::access::content::decode_unrestricted;
@@ -25,7 +25,13 @@ pub(crate) fn migrate<V: View>(context: &mut Context<'_, V>, key: Key<'_>, value
             retained::open(context, key.room, |context| migrate_event(context, key, &event))?;
             migrate_direct_chat(context, key.room, &event)
         }
-        Key::Related(key) if uploads::may_be_named_in(value) => uploads::attach(context, key.room, key.point),
+        Key::Related(at::Related { room, point, .. }) => {
+            if uploads::may_be_named_in(value) {
+                uploads::attach(context, room, point)?;
+            }
+            let content = room_state::parse(&decode_unrestricted::<RelatedRow>(value)?.content);
+            referrers::add(context, room, point, referrers::relation(room, &content))
+        }
         Key::Original(at::Original { room, seq }) => {
             let Some(point) = messages::point_of(&context.read(), room, seq)? else {
                 return Ok(());

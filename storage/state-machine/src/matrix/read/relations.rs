@@ -57,6 +57,7 @@ impl RoomView<'_> {
             }
         }
         points.sort();
+        points.dedup();
         if backwards {
             points.reverse();
         }

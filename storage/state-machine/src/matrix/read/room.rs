@@ -44,6 +44,7 @@ pub struct RoomView<'a> {
     pub(super) memberships: RefCell<Vec<MembershipSince>>,
     /// The number of replies that have been read to count threads.
     pub(super) checked_replies: Cell<usize>,
+    pub(super) has_other_replies: Cell<Option<bool>>,
 }
 
 /// The caller's relation to a room. The deletion of a room counts as a leave.
@@ -221,6 +222,7 @@ impl<'a> RoomView<'a> {
             roles: RefCell::default(),
             memberships: RefCell::default(),
             checked_replies: Cell::default(),
+            has_other_replies: Cell::default(),
         })
     }
 

@@ -1,6 +1,6 @@
 //! Sums up and lists threads. Redacted replies and those of blocked users do not count.
 
-use std::cmp::Reverse;
+use std::cmp::{Reverse, max_by_key};
 use std::collections::BTreeMap;
 
 use super::{Event, EventPage, RoomView};
@@ -8,6 +8,7 @@ use crate::access::event_ids::Point;
 use crate::accounts::blocks;
 use crate::chat::history::visibility;
 use crate::chat::threads::{self, readable_replies};
+use crate::chat::uncounted::Uncounted;
 use crate::engine::prelude::*;
 use crate::matrix::messages;
 use crate::matrix::timeline::referrers::List;
@@ -15,6 +16,8 @@ use crate::matrix::timeline::referrers::List;
 /// The number of replies that one view checks. After that, it checks only the newest few of each thread.
 const CHECKED_MAX: usize = 10_000;
 const CHECKED_MIN: usize = 32;
+/// The number of a native thread's newest replies among which blocked senders are looked for. Each costs several reads.
+const SENDERS_CHECKED_MAX: usize = 100;
 
 /// The number of replies, the last of them, and whether the caller takes part.
 type Summary = (u64, Event, bool);
@@ -23,11 +26,29 @@ impl RoomView<'_> {
     /// Returns the number of replies in an event's thread, the last of them, and whether the caller follows the thread.
     pub fn thread_of(&self, message: &Event) -> Result<Option<(u64, Event, bool)>, Fatal> {
         let point = message.id.point;
-        match point.seq() {
-            Some(seq) if seq < self.tail.last_seq && point.is_first_part() => self.native_thread(seq),
-            None if message.may_have_bundles() => self.other_thread(message),
-            _ => Ok(None),
+        let native = match point.seq() {
+            Some(seq) if seq < self.tail.last_seq && point.is_first_part() => self.native_thread(seq)?,
+            None if !message.may_have_bundles() => return Ok(None),
+            _ => None,
+        };
+        if point.rev > self.row.event_rev || !self.has_other_replies()? {
+            return Ok(native);
         }
+        let both = native.into_iter().chain(self.other_thread(message)?);
+        Ok(both.reduce(|(count, last, takes_part), other| {
+            let last = max_by_key(last, other.1, |reply| reply.id.point);
+            (count + other.0, last, takes_part || other.2)
+        }))
+    }
+
+    /// Returns whether the room has a reply that is in no native thread. Most rooms have none.
+    fn has_other_replies(&self) -> Result<bool, Fatal> {
+        if self.has_other_replies.get().is_none() {
+            let [from, to] = [Point::START, Point::END].map(|point| List::Replies.key(self.id, point, point));
+            let first = self.snapshot.read.rows(from..to, false, 1)?;
+            self.has_other_replies.set(Some(!first.is_empty()));
+        }
+        Ok(self.has_other_replies.get() == Some(true))
     }
 
     fn checks_left(&self) -> usize {
@@ -40,10 +61,10 @@ impl RoomView<'_> {
             return Ok(None);
         };
         let has_blocks = read.first(&KeyGroup::of::<at::Blocked>(user))?.is_some();
-        let limit = if has_blocks || row.may_have_redactions() {
-            self.checks_left()
-        } else {
-            1
+        let first_checks = if has_blocks { SENDERS_CHECKED_MAX } else { 1 };
+        let limit = match row.may_have_redactions() {
+            true => self.checks_left(),
+            false => self.checks_left().min(first_checks),
         };
         let mut replies = Vec::new();
         for part in self.history.seqs(self.tail.seqs()).into_iter().rev() {
@@ -52,7 +73,13 @@ impl RoomView<'_> {
         }
         self.checked_replies.set(self.checked_replies.get() + replies.len());
         let (mut count, mut last) = (readable_replies(&content, (room, thread), &row)?.0, None);
-        for (at::Answer { seq, .. }, _) in replies {
+        let (uncounted, mut cache) = (Uncounted::in_thread(room, thread), None);
+        for (index, (at::Answer { seq, .. }, entry)) in replies.into_iter().enumerate() {
+            // Every redacted reply is uncounted, so most replies need not be read.
+            let must_read = last.is_none() || index < first_checks || seq <= row.unindexed_through();
+            if !must_read && !uncounted.contains_cached(read, entry.number, &mut cache)? {
+                continue;
+            }
             let reply = content.require(at::Message { room, seq })?;
             if reply.text.is_none() || (has_blocks && blocks::is_blocked(read, reply.sender, user)?) {
                 count = count.saturating_sub(1);
@@ -64,7 +91,7 @@ impl RoomView<'_> {
         Ok(last.map(|last| (count, last, is_followed)))
     }
 
-    /// Sums up the thread of an event that is no message.
+    /// Sums up the replies that are in no native thread, because they or their root are no messages.
     fn other_thread(&self, root: &Event) -> Result<Option<Summary>, Fatal> {
         let (read, user) = (&self.snapshot.read, self.snapshot.who.id);
         let points = self.referrers(
@@ -94,12 +121,18 @@ impl RoomView<'_> {
         let [from, to] = [Point::START, Point::END].map(|point| List::Replies.key(room, point, point));
         let mut last_replies = BTreeMap::new();
         for (key, _) in read.rows(from..to, true, CHECKED_MAX)? {
-            if key.target.seq().is_none() && self.history.has_point(key.point) {
+            if self.history.has_point(key.point) {
                 last_replies.entry(key.target).or_insert(key.point);
             }
         }
-        let others = last_replies.into_iter().filter(|(_, last)| *last < before);
-        let mut all: Vec<_> = others.map(|(root, last)| (Some(last), Some(root))).collect();
+        let mut all = Vec::new();
+        for (root, last) in last_replies.into_iter().filter(|(_, last)| *last < before) {
+            // A native thread has its place by its last message.
+            let native = root.seq().map(|seq| read.row(at::Thread { room, seq })).transpose()?;
+            if native.flatten().is_none() {
+                all.push((Some(last), Some(root)));
+            }
+        }
         let before = visibility::first_seq_from(read, room, &self.tail, before)?;
         for (last, root) in threads::latest(&self.content(), room, before, limit + 1)? {
             all.push((

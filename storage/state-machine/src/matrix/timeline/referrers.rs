@@ -61,7 +61,8 @@ pub(crate) fn relation(room: RoomId, content: &Value) -> Option<(List, Point)> {
     Some((List::of(relation["rel_type"].as_str()?), target))
 }
 
-/// Lists a stored event, unless its message or its native thread does that.
+/// Lists a stored event, unless its message or its native thread does that. A message does not tell replies from
+/// other relations, so those are listed here too.
 pub(crate) fn add<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
@@ -75,7 +76,7 @@ pub(crate) fn add<V: View>(
         list == List::Replies && target.seq().is_some()
     } else {
         let event = context.read().unrestricted().row(at::Timeline { room, point })?;
-        event.is_none_or(|event| event.message().is_some())
+        event.is_none_or(|event| event.message().is_some() && list != List::Replies)
     };
     if !is_listed {
         let row = ReferrerRow {
