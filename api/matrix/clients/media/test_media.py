@@ -117,3 +117,5 @@ def test_the_members_of_a_room_see_a_user_away_while_all_clients_are_idle(ada, b
     until(lambda: shown(bob) == "unavailable")
     ada.sync()
     until(lambda: shown(bob) == "online")
+    ok(ada.request("PUT", f"{CLIENT}/user/{ada.id}/account_data/m.ignored_user_list", {"ignored_users": {bob.id: {}}}))
+    assert shown(bob) == "offline"

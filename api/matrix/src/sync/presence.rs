@@ -2,7 +2,7 @@
 //!
 //! Presence is not stored, and wakes no sync. A sync looks at it from time to time, and its token says what it last showed.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use quorate_client::wire::PresenceState;
 use quorate_service::Service;
@@ -22,6 +22,10 @@ const INTERVAL_S_MAX: u64 = 30;
 /// The maximum number of users whose presence a sync shows. A client can ask for that of others.
 const USERS_MAX: usize = 100;
 
+/// A state and a status message.
+type View = (PresenceState, Option<String>);
+const OFFLINE: View = (PresenceState::Offline, None);
+
 /// Tells the client that makes this request from the user's other ones.
 pub(crate) fn client(call: &Call<'_>, is_idle: bool) -> ClientState {
     let id = match &call.caller {
@@ -33,7 +37,14 @@ pub(crate) fn client(call: &Call<'_>, is_idle: bool) -> ClientState {
 
 /// Returns the content of a user's presence event.
 pub(crate) fn content(service: &Service, user: Option<UserId>) -> Value {
-    let (state, status) = user.map_or((PresenceState::Offline, None), |user| service.presence.get(user));
+    render(view(service, user))
+}
+
+fn view(service: &Service, user: Option<UserId>) -> View {
+    user.map_or(OFFLINE, |user| service.presence.get(user))
+}
+
+fn render((state, status): View) -> Value {
     let mut content = match state {
         PresenceState::Online => json!({ "presence": "online", "currently_active": true, "last_active_ago": 0 }),
         PresenceState::Away => json!({ "presence": "unavailable" }),
@@ -63,16 +74,28 @@ pub(super) fn changes(
     server_name: &str,
     (mark, at_s): (PresenceMark, u64),
 ) -> Result<(Vec<Value>, PresenceMark), Fatal> {
-    let (direct, mut events) = (account_data::direct_chats(state, server_name)?, Vec::new());
-    let mut ids: BTreeSet<String> = direct.keys().take(USERS_MAX).cloned().collect();
-    for user in state.contacts(USERS_MAX - ids.len())?.into_iter().chain([state.me()]) {
-        ids.insert(state.user_id(user)?);
+    let (mut direct, mut contacts) = (BTreeMap::new(), Vec::new());
+    for id in account_data::direct_chats(state, server_name)?.keys().take(USERS_MAX) {
+        direct.insert(id.clone(), view(service, state.find_watchable(id)?));
     }
-    for id in &ids {
-        let content = content(service, state.find_watchable(id)?);
-        events.push(json!({ "type": "m.presence", "sender": id, "content": content }));
+    for user in state
+        .contacts(USERS_MAX - direct.len())?
+        .into_iter()
+        .chain([state.me()])
+    {
+        let seen = view(service, Some(user));
+        let is_hidden = seen != OFFLINE && state.hides_presence(user)?;
+        contacts.push((user, if is_hidden { OFFLINE } else { seen }));
     }
-    let hash = crc32fast::hash(json!(events).to_string().as_bytes());
-    events.retain(|_| hash != mark.hash);
-    Ok((events, PresenceMark { at_s, hash }))
+    // Most looks find no change, so they read no Matrix ids and build no events.
+    let hash = crc32fast::hash(format!("{direct:?}{contacts:?}").as_bytes());
+    if hash == mark.hash {
+        return Ok((Vec::new(), PresenceMark { at_s, hash }));
+    }
+    let mut all = direct;
+    for (user, seen) in contacts {
+        all.insert(state.user_id(user)?, seen);
+    }
+    let event = |(id, seen): (String, View)| json!({ "type": "m.presence", "sender": id, "content": render(seen) });
+    Ok((all.into_iter().map(event).collect(), PresenceMark { at_s, hash }))
 }

@@ -3,10 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::Snapshot;
+use crate::accounts::blocks;
 use crate::engine::prelude::*;
 
 /// The number of the caller's rooms that are searched.
 const ROOMS_MAX: usize = 50;
+/// The number of their members that are read. Rooms often have the same ones.
+const MEMBERS_READ_MAX: usize = 200;
 
 impl Snapshot<'_> {
     /// Returns at most `limit` members of the caller's rooms, from the smallest room on.
@@ -19,13 +22,19 @@ impl Snapshot<'_> {
                 rooms.insert((read.tail(room)?.members, room));
             }
         }
-        let mut found = BTreeSet::new();
+        let (mut found, mut members_read) = (BTreeSet::new(), 0);
         for (members, room) in rooms {
-            if found.len() + members as usize <= limit {
+            members_read += members as usize;
+            if found.len() + members as usize <= limit && members_read <= MEMBERS_READ_MAX {
                 let group = KeyGroup::of::<at::Member>(room);
                 found.extend(read.map_group(&group, limit, |_, row: MemberRow| Ok(row.user))?);
             }
         }
         Ok(found)
+    }
+
+    #[doc(hidden)]
+    pub fn hides_presence(&self, contact: UserId) -> Result<bool, Fatal> {
+        blocks::is_blocked(&self.read, self.who.id, contact)
     }
 }
