@@ -434,10 +434,9 @@ def test_answers_and_events_fit_the_schemas(checker):
     types = {event["type"] for event in checker.events}
     assert types >= {"m.direct", "m.fully_read", "m.reaction", "m.receipt", "m.room.redaction", "m.tag", "m.typing"}
 
-    # An endpoint that the nodes serve must be called above.
+    # The nodes serve every endpoint but one, and each must be called above.
     for operation in set(checker.operations) - checker.succeeded:
         if re.match(REFUSED, f"{operation.method} {operation.path}"):
             assert ada.request("POST", operation.path, {}).status_code in (400, 403)
         elif operation.path.startswith("/_matrix") and not re.search(NEEDS_SETTINGS, operation.path):
-            response = nobody.request(operation.method, re.sub(r"{\w+}", "x", operation.path))
-            assert response.json().get("errcode") == "M_UNRECOGNIZED", f"{operation.method} {operation.path}"
+            assert (operation.method, operation.path) == ("GET", f"{CLIENT}/initialSync")
