@@ -7,8 +7,8 @@ use quorate_service::markdown;
 use quorate_state_machine::Fatal;
 use quorate_state_machine::matrix::{Dialect, Event, Point, PutAccountData, RoomView, Snapshot};
 use serde::Serialize;
-use serde_json::Value;
 use serde_json::value::RawValue;
+use serde_json::{Value, json};
 
 /// JSON that is passed on unparsed. Parsed, a content can take sixteen times its size.
 pub(crate) type Raw = Box<RawValue>;
@@ -65,6 +65,8 @@ struct Relations {
     edit: Option<ClientEvent>,
     #[serde(rename = "m.thread", skip_serializing_if = "Option::is_none")]
     thread: Option<Thread>,
+    #[serde(rename = "m.reference", skip_serializing_if = "Option::is_none")]
+    references: Option<Value>,
 }
 
 #[derive(Debug, Serialize)]
@@ -166,7 +168,7 @@ impl ClientEvent {
             && (self.redacts.is_some() || self.content.get().contains("\"m.thread\""))
     }
 
-    /// Converts an event with its redaction, the state that it replaced, its last edit and its thread.
+    /// Converts an event with its redaction, the state that it replaced, its last edit, its thread and its references.
     pub(crate) fn new(room: &RoomView<'_>, event: Event, room_id: Option<&str>) -> Result<Self, Fatal> {
         let bare = |event: Event| {
             let membership = room.membership_at(event.id.point)?;
@@ -190,11 +192,20 @@ impl ClientEvent {
                 current_user_participated,
             })
         });
+        let ids = room.references(&event)?.into_iter();
+        let chunk: Vec<Value> = ids.map(|id| json!({ "event_id": id.to_string() })).collect();
+        let references = (!chunk.is_empty()).then(|| json!({ "chunk": chunk }));
         let (thread, mut converted) = (thread.transpose()?, bare(event)?);
         converted.unsigned = Unsigned {
             replaced: replaced.transpose()?,
             redacted_because,
-            relations: (edit.is_some() || thread.is_some()).then(|| Box::new(Relations { edit, thread })),
+            relations: (edit.is_some() || thread.is_some() || references.is_some()).then(|| {
+                Box::new(Relations {
+                    edit,
+                    thread,
+                    references,
+                })
+            }),
             ..converted.unsigned
         };
         Ok(converted)

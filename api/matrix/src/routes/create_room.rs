@@ -151,11 +151,11 @@ fn command_of(body: Body, creator: &str, server_name: &str) -> CreateMatrixRoom 
             .into_iter()
             .map(|event| state(&event.kind, &event.state_key, event.content.into())),
     );
-    command.events.extend(
-        [(NAME, "name", body.name), (TOPIC, "topic", body.topic)]
-            .into_iter()
-            .filter_map(with_field),
-    );
+    command.events.extend(with_field((NAME, "name", body.name)));
+    if let Some(topic) = body.topic {
+        let content = json!({ "topic": topic, "m.topic": { "m.text": [{ "body": topic }] } });
+        command.events.push(state(TOPIC, "", content));
+    }
     let mut invitation = json!({ "membership": "invite" });
     if body.is_direct == Some(true) {
         invitation["is_direct"] = true.into();
@@ -176,7 +176,7 @@ fn default_levels(preset: Preset, creator: &str, invited: &[String]) -> Value {
         .chain([creator])
         .map(|user| (user.to_owned(), 100.into()))
         .collect();
-    json!({
+    let mut levels = json!({
         "users": users,
         "users_default": 0,
         "events_default": 0,
@@ -195,5 +195,10 @@ fn default_levels(preset: Preset, creator: &str, invited: &[String]) -> Value {
             SERVER_ACL: 100,
             TOMBSTONE: 100,
         },
-    })
+    });
+    if preset == Preset::Public {
+        // Otherwise any stranger could make the phones of all members ring.
+        levels["events"]["m.call.invite"] = 50.into();
+    }
+    levels
 }

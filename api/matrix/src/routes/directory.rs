@@ -78,7 +78,10 @@ pub(super) async fn delete_alias(call: &Call<'_>) -> Reply {
 pub(super) async fn aliases(call: &Call<'_>) -> Reply {
     let room = call.room_in_path()?;
     let aliases = call
-        .read(false, |state| Ok(state.joined_room(room)?.aliases()?))
+        .read(false, |state| match state.room(room)? {
+            open if open.is_world_readable() => Ok(open.aliases()?),
+            _ => Ok(state.joined_room(room)?.aliases()?),
+        })
         .await?;
     reply(json!({ "aliases": aliases.iter().map(|alias| format!("#{alias}:{}", call.server_name)).collect::<Value>() }))
 }

@@ -158,6 +158,7 @@ async fn one_event(call: &Call<'_>, id: Option<EventId>) -> Reply {
         if let Some(id) = id
             && let Some(room) = state.find_room(id.room)?
             && let Some(event) = room.event(id.point)?
+            && !Ignored::read(state)?.hides(&event)
         {
             return Ok(Some(ClientEvent::new(&room, event, Some(&call.room_id(id.room)))?));
         }
@@ -192,7 +193,7 @@ pub(super) async fn context(call: &Call<'_>) -> Reply {
     );
     let read = call.read(true, |state| {
         let (room, ignored) = (state.room(room)?, Ignored::read(state)?);
-        let Some(event) = room.event(point)? else {
+        let Some(event) = room.event(point)?.filter(|event| !ignored.hides(event)) else {
             return Ok(None);
         };
         let is_wanted = |event: &Event| filter.wants(event) && !ignored.hides(event);
@@ -297,13 +298,18 @@ fn add_indirect(room: &RoomView<'_>, events: &mut Vec<Event>, backwards: bool, e
 pub(super) async fn threads(call: &Call<'_>) -> Reply {
     let (room, Paging { range, limit, .. }) = (call.room_in_path()?, Paging::parse(call, "b")?);
     let read = call.read(true, |state| {
-        let room = state.room(room)?;
+        let (room, ignored) = (state.room(room)?, Ignored::read(state)?);
         let mut page = room.threads(range.end, limit.max(1))?;
         let wants_all = call.param("include") != Some("participated");
         for root in std::mem::take(&mut page.events) {
             let is_wanted = room
                 .thread_of(&root)?
-                .is_some_and(|(.., is_followed)| is_followed || wants_all);
+                .is_some_and(|(.., takes_part)| takes_part || wants_all);
+            let root = if ignored.hides(&root) {
+                root.without_content()
+            } else {
+                root
+            };
             page.events.extend(is_wanted.then_some(root));
         }
         Ok(Chunk::new(call, &room, page)?)

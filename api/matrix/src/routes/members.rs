@@ -1,14 +1,18 @@
 //! Changes of membership. Each is a member event.
 
-use quorate_state_machine::RoomId;
+use http::StatusCode;
 use quorate_state_machine::matrix::kinds::MEMBER;
 use quorate_state_machine::matrix::{ForgetRoom, Membership, SendEvent};
+use quorate_state_machine::{Code, RoomId};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::directory;
 use crate::call::{Call, Reply, reply, reply_empty};
 use crate::error::Error;
+
+/// The change needs a ban to be there, or not to be there.
+pub(super) const BAD_STATE: &str = "M_BAD_STATE";
 
 #[derive(Deserialize)]
 struct Body {
@@ -42,7 +46,8 @@ pub(super) async fn leave(call: &Call<'_>) -> Reply {
 }
 
 pub(super) async fn forget(call: &Call<'_>) -> Reply {
-    call.write(ForgetRoom::new(call.room_in_path()?)).await?;
+    let forgotten = call.write(ForgetRoom::new(call.room_in_path()?)).await;
+    forgotten.map_err(|error| error.on(Code::Invalid, StatusCode::BAD_REQUEST, "M_UNKNOWN"))?;
     reply_empty()
 }
 
@@ -75,6 +80,7 @@ async fn put_own(call: &Call<'_>, room: RoomId, content: Value) -> Result<(), Er
     call.write(SendEvent::state(room, MEMBER, &user_id, &content))
         .await
         .map(drop)
+        .map_err(|error| error.on(Code::Banned, StatusCode::FORBIDDEN, BAD_STATE))
 }
 
 async fn put_other(call: &Call<'_>, membership: Membership, expects_ban: Option<bool>) -> Reply {
@@ -85,6 +91,7 @@ async fn put_other(call: &Call<'_>, membership: Membership, expects_ban: Option<
     }
     let mut event = SendEvent::state(call.room_in_path()?, MEMBER, &user_id, &content_of(membership, reason));
     event.expects_ban = expects_ban;
-    call.write(event).await?;
+    let sent = call.write(event).await;
+    sent.map_err(|error| error.on(Code::Conflict, StatusCode::FORBIDDEN, BAD_STATE))?;
     reply_empty()
 }

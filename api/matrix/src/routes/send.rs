@@ -2,11 +2,12 @@
 
 use http::StatusCode;
 use quorate_state_machine::limits::TITLE_BYTES_MAX;
-use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, REDACTION, TOMBSTONE};
+use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, MEMBER, REDACTION, TOMBSTONE};
 use quorate_state_machine::matrix::{EventId, SendEvent};
 use quorate_state_machine::{Code, ReportMessage, RoomId};
 use serde_json::{Value, json};
 
+use super::members::BAD_STATE;
 use crate::call::{Call, Reply, reply, reply_empty};
 use crate::error::Error;
 
@@ -16,7 +17,10 @@ pub(super) async fn send(call: &Call<'_>) -> Reply {
         REDACTION => redaction(room, content["redacts"].as_str().unwrap_or_default(), &content)?,
         _ => SendEvent::new(room, kind, &content),
     };
-    let sent = write(call, event).await;
+    let mut sent = write(call, event).await;
+    if content["m.relates_to"]["rel_type"] == "m.thread" {
+        sent = sent.map_err(|error| error.on(Code::Invalid, StatusCode::BAD_REQUEST, "M_UNKNOWN"));
+    }
     sent.map_err(|error| error.on(Code::AlreadyExists, StatusCode::BAD_REQUEST, "M_DUPLICATE_ANNOTATION"))
 }
 
@@ -45,6 +49,7 @@ pub(super) async fn state(call: &Call<'_>) -> Reply {
     .await;
     match kind {
         CANONICAL_ALIAS => sent.map_err(|error| error.on(Code::NotFound, StatusCode::BAD_REQUEST, "M_BAD_ALIAS")),
+        MEMBER => sent.map_err(|error| error.on(Code::Banned, StatusCode::FORBIDDEN, BAD_STATE)),
         _ => sent,
     }
 }

@@ -1,12 +1,21 @@
 //! Reading a room's state and members. A former member gets the state at the time of leaving.
 
-use quorate_state_machine::matrix::{Event, Point, StateScope};
+use quorate_state_machine::matrix::{Event, Membership, Point, Snapshot, StateScope};
+use quorate_state_machine::{Fatal, RoomId};
 use serde_json::{Map, Value, json};
 
 use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 use crate::events::{ClientEvent, content_of};
 use crate::tokens::PageToken;
+
+/// Returns the point before which the caller gets the state. A leave ends it even in a room that everybody may read.
+fn end_for(state: &Snapshot<'_>, room: RoomId) -> Result<Point, Fatal> {
+    let left = state
+        .membership(room)?
+        .filter(|own| own.membership == Membership::Leave && !own.is_forgotten);
+    Ok(left.map_or(Point::END, |own| own.event.next()))
+}
 
 pub(super) async fn all(call: &Call<'_>) -> Reply {
     reply(read(call, StateScope::All, Point::END, |_| true).await?)
@@ -16,7 +25,7 @@ pub(super) async fn one(call: &Call<'_>) -> Reply {
     let room = call.room_in_path()?;
     let read = call.read(false, |state| {
         let room = state.room(room)?;
-        let event = room.state_event(call.segment("type"), call.segment("key"), Point::END)?;
+        let event = room.state_event(call.segment("type"), call.segment("key"), end_for(state, room.id)?)?;
         Ok(event
             .map(|event| ClientEvent::new(&room, event, Some(call.segment("room"))))
             .transpose()?)
@@ -59,6 +68,7 @@ async fn read(
     let room = call.room_in_path()?;
     let read = call.read(true, |state| {
         let room = state.room(room)?;
+        let before = before.min(end_for(state, room.id)?);
         let events = room.state(scope, before)?.into_iter().filter(&is_wanted).collect();
         Ok(ClientEvent::all(&room, events, Some(call.segment("room")))?)
     });

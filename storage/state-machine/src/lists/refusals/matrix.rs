@@ -75,6 +75,10 @@ pub enum MatrixRefusal {
     DirectoryFull,
     #[doc(hidden)]
     InvalidLifetime,
+    #[doc(hidden)]
+    WrongBan,
+    #[doc(hidden)]
+    NestedThread,
 }
 
 impl MatrixRefusal {
@@ -100,6 +104,7 @@ impl MatrixRefusal {
             | Self::OtherServerName
             | Self::NeedsAuthentication
             | Self::OldBackup
+            | Self::WrongBan
             | Self::TooManyServices
             | Self::ServiceTokenTaken
             | Self::SenderTaken
@@ -108,6 +113,7 @@ impl MatrixRefusal {
             | Self::InvalidLifetime
             | Self::ReservedName
             | Self::StillInRoom
+            | Self::NestedThread
             | Self::TooManyReactions
             | Self::TooManyAliases
             | Self::DirectoryFull
@@ -156,6 +162,8 @@ impl MatrixRefusal {
             Self::NoUser => "there is no such user on this server, which does not federate",
             Self::NoEvent => "there is no such event in the room, or you may not read it",
             Self::WrongMembership => "the user's membership in the room does not allow this",
+            Self::WrongBan => "only a banned user can be unbanned, and a banned user cannot be kicked",
+            Self::NestedThread => "a thread cannot begin at an event that has a relation itself",
             Self::StillInRoom => "leave the room before you forget it",
             Self::DuplicateReaction => "you have already reacted to the message with this key",
             Self::TooManyReactions => return format!("you may react to a message with at most {KEYS_MAX} keys"),

@@ -3,18 +3,34 @@
 use std::ops::Range;
 
 use super::{Event, EventPage, RoomView};
-use crate::access::event_ids::Point;
+use crate::access::event_ids::{EventId, Point};
+use crate::access::event_kinds::ENCRYPTED;
 use crate::access::room_state::{Relation, parse};
+use crate::accounts::blocks;
 use crate::chat::history::visibility;
 use crate::engine::prelude::*;
 use crate::matrix::messages;
 use crate::matrix::timeline::referrers::{self, List};
 use crate::matrix::timeline::related_key;
 
-/// The number of an event's newest edits among which a valid one is looked for, if the event is no message.
+/// The number of an event's newest edits among which a valid one is looked for, if the event is no plain message.
 const EDITS_CHECKED_MAX: usize = 32;
 
 impl Event {
+    /// Returns the event as a redaction would leave it.
+    #[doc(hidden)]
+    pub fn without_content(self) -> Self {
+        Self {
+            content: "{}".to_owned(),
+            may_have_edits: false,
+            ..self
+        }
+    }
+
+    fn has_relation(&self, rel_type: &str) -> bool {
+        parse(&self.content)["m.relates_to"]["rel_type"] == rel_type
+    }
+
     /// Returns whether an event that is no message comes with its last edit and its thread. State events do not, by the
     /// specification. Nor do events that have a relation themselves, so threads do not nest.
     pub(super) fn may_have_bundles(&self) -> bool {
@@ -134,24 +150,60 @@ impl RoomView<'_> {
     /// Returns an event's newest edit that the caller may read.
     pub fn last_edit(&self, message: &Event) -> Result<Option<Event>, Fatal> {
         let (target, range) = (message.id.point, self.visible.clone());
-        match target.seq() {
+        let candidates = match target.seq() {
+            // An encrypted edit changes no native message, so it is stored with the other relations.
+            Some(seq) if message.may_have_edits && message.kind == ENCRYPTED => {
+                self.related_points(seq, Relation::Other, range, true, EDITS_CHECKED_MAX)?
+            }
             Some(seq) if message.may_have_edits => {
                 let last = self.related_points(seq, Relation::Edit, range, true, 1)?.pop();
-                last.map_or(Ok(None), |point| self.event(point))
+                return last.map_or(Ok(None), |point| self.event(point));
             }
             None if message.redacted_by.is_none() && message.may_have_bundles() => {
-                for point in self.referrers(List::Edits, target, range, true, EDITS_CHECKED_MAX)? {
-                    if let Some(edit) = self.event(point)?
-                        && (edit.sender_number, &edit.kind) == (message.sender_number, &message.kind)
-                        && edit.state_key.is_none()
-                        && edit.redacted_by.is_none()
-                    {
-                        return Ok(Some(edit));
-                    }
-                }
-                Ok(None)
+                self.referrers(List::Edits, target, range, true, EDITS_CHECKED_MAX)?
             }
-            _ => Ok(None),
+            _ => return Ok(None),
+        };
+        for point in candidates {
+            if let Some(edit) = self.event(point)?
+                && (edit.sender_number, &edit.kind) == (message.sender_number, &message.kind)
+                && edit.state_key.is_none()
+                && edit.has_relation("m.replace")
+            {
+                return Ok(Some(edit));
+            }
         }
+        Ok(None)
+    }
+
+    /// Returns the events that refer to this one with `m.reference`, such as the answers to a poll.
+    #[doc(hidden)]
+    pub fn references(&self, target: &Event) -> Result<Vec<EventId>, Fatal> {
+        let (point, limit) = (target.id.point, self.checks_left());
+        // Most events of a sync are the last of their room, and need no read.
+        if target.state_key.is_some() || !self.may_have_events_from(Point::after(point.rev)) {
+            return Ok(Vec::new());
+        }
+        let mut points = match self.has_referrers(List::Others)? {
+            true => self.referrers(List::Others, point, self.visible.clone(), false, limit)?,
+            false => Vec::new(),
+        };
+        if let Some(seq) = point
+            .seq()
+            .filter(|_| self.row.event_rev > point.rev && point.is_first_part())
+        {
+            points.extend(self.related_points(seq, Relation::Other, self.visible.clone(), false, limit)?);
+        }
+        points.sort();
+        self.checked_replies.set(self.checked_replies.get() + points.len());
+        let mut found = Vec::new();
+        for point in points {
+            if let Some(event) = self.event(point)?.filter(|event| event.has_relation("m.reference"))
+                && !blocks::is_blocked(&self.snapshot.read, event.sender_number, self.snapshot.who.id)?
+            {
+                found.push(event.id);
+            }
+        }
+        Ok(found)
     }
 }

@@ -27,6 +27,7 @@ use crate::chat::history::visibility::of_outsider;
 use crate::engine::prelude::*;
 use crate::entity::Role;
 use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::matrix::timeline::referrers::List;
 use crate::matrix::{NativeRoom, directory, messages};
 
 /// A room, as far as the caller may read it.
@@ -42,9 +43,10 @@ pub struct RoomView<'a> {
     pub(super) roles: RefCell<Vec<RoleSince>>,
     /// The same for the caller's memberships.
     pub(super) memberships: RefCell<Vec<MembershipSince>>,
-    /// The number of replies that have been read to count threads.
+    /// The number of events that have been read to sum up threads and references.
     pub(super) checked_replies: Cell<usize>,
-    pub(super) has_other_replies: Cell<Option<bool>>,
+    /// Whether each list of referrers has entries, once that has been read.
+    pub(super) has_referrers: [Cell<Option<bool>>; List::Others as usize + 1],
 }
 
 /// The caller's relation to a room. The deletion of a room counts as a leave.
@@ -145,11 +147,13 @@ impl Snapshot<'_> {
         let sees_changes = own.membership == Membership::Invite || takes_knocks(&self.read, room)?;
         let mut events = Vec::new();
         for (kind, key) in kinds.into_iter().chain([(MEMBER, inviter.as_str())]) {
-            if let Some((point, row)) = state_event(&self.read, room, kind, key)?
-                && point != own.event
-                && (sees_changes || point < own.event)
-            {
-                events.push(self.inline_event(room, point, row)?);
+            let mut next = state_event(&self.read, room, kind, key)?.filter(|(point, _)| *point != own.event);
+            while let Some((point, row)) = next.take() {
+                if sees_changes || point < own.event {
+                    events.push(self.inline_event(room, point, row)?);
+                } else if let Some(point) = row.previous {
+                    next = Some((point, self.read.unrestricted().require(at::Timeline { room, point })?));
+                }
             }
         }
         events.push(invitation);
@@ -222,7 +226,7 @@ impl<'a> RoomView<'a> {
             roles: RefCell::default(),
             memberships: RefCell::default(),
             checked_replies: Cell::default(),
-            has_other_replies: Cell::default(),
+            has_referrers: Default::default(),
         })
     }
 
@@ -234,6 +238,11 @@ impl<'a> RoomView<'a> {
     #[doc(hidden)]
     pub fn is_in_stay(&self, point: Point) -> bool {
         self.history.has_point(point)
+    }
+
+    #[doc(hidden)]
+    pub fn is_world_readable(&self) -> bool {
+        self.row.world_readable_from.is_some()
     }
 
     /// Returns the numbers of joined and of invited users. In a native room, only present moderators get the second.

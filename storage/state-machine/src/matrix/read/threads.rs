@@ -23,15 +23,18 @@ const SENDERS_CHECKED_MAX: usize = 100;
 type Summary = (u64, Event, bool);
 
 impl RoomView<'_> {
-    /// Returns the number of replies in an event's thread, the last of them, and whether the caller follows the thread.
+    /// Returns the number of replies in an event's thread, the last of them, and whether the caller has written in it.
+    /// In a long native thread, following it counts as that.
     pub fn thread_of(&self, message: &Event) -> Result<Option<(u64, Event, bool)>, Fatal> {
         let point = message.id.point;
         let native = match point.seq() {
-            Some(seq) if seq < self.tail.last_seq && point.is_first_part() => self.native_thread(seq)?,
+            Some(seq) if seq < self.tail.last_seq && point.is_first_part() => {
+                self.native_thread(seq, message.sender_number)?
+            }
             None if !message.may_have_bundles() => return Ok(None),
             _ => None,
         };
-        if point.rev > self.row.event_rev || !self.has_other_replies()? {
+        if point.rev > self.row.event_rev || !self.has_referrers(List::Replies)? {
             return Ok(native);
         }
         let both = native.into_iter().chain(self.other_thread(message)?);
@@ -41,27 +44,42 @@ impl RoomView<'_> {
         }))
     }
 
-    /// Returns whether the room has a reply that is in no native thread. Most rooms have none.
-    fn has_other_replies(&self) -> Result<bool, Fatal> {
-        if self.has_other_replies.get().is_none() {
-            let [from, to] = [Point::START, Point::END].map(|point| List::Replies.key(self.id, point, point));
-            let first = self.snapshot.read.rows(from..to, false, 1)?;
-            self.has_other_replies.set(Some(!first.is_empty()));
+    /// Returns whether the list has an entry in this room. In most rooms it has none.
+    pub(super) fn has_referrers(&self, list: List) -> Result<bool, Fatal> {
+        let known = &self.has_referrers[list as usize];
+        if known.get().is_none() {
+            let [from, to] = [Point::START, Point::END].map(|point| list.key(self.id, point, point));
+            known.set(Some(!self.snapshot.read.rows(from..to, false, 1)?.is_empty()));
         }
-        Ok(self.has_other_replies.get() == Some(true))
+        Ok(known.get() == Some(true))
     }
 
-    fn checks_left(&self) -> usize {
+    pub(super) fn checks_left(&self) -> usize {
         CHECKED_MAX.saturating_sub(self.checked_replies.get()).max(CHECKED_MIN)
     }
 
-    fn native_thread(&self, thread: Seq) -> Result<Option<Summary>, Fatal> {
+    fn native_thread(&self, thread: Seq, author: UserId) -> Result<Option<Summary>, Fatal> {
         let (read, content, room, user) = (&self.snapshot.read, self.content(), self.id, self.snapshot.who.id);
         let Some(row) = read.row(at::Thread { room, seq: thread })? else {
             return Ok(None);
         };
         let has_blocks = read.first(&KeyGroup::of::<at::Blocked>(user))?.is_some();
-        let first_checks = if has_blocks { SENDERS_CHECKED_MAX } else { 1 };
+        let (mut count, mut last) = (readable_replies(&content, (room, thread), &row)?.0, None);
+        // A reply makes its sender follow the thread until they leave the room. But so does a mention.
+        let is_followed = read.row(at::Follow { room, user, thread })?.is_some();
+        let is_short = count <= CHECKED_MIN as u64;
+        let mut takes_part = author == user || (is_followed && !is_short);
+        let may_have_replied = !takes_part
+            && is_short
+            && (is_followed
+                || read
+                    .row(at::MatrixMember { user, room })?
+                    .is_some_and(|own| own.departed.is_some()));
+        let first_checks = if has_blocks || may_have_replied {
+            SENDERS_CHECKED_MAX
+        } else {
+            1
+        };
         let limit = match row.may_have_redactions() {
             true => self.checks_left(),
             false => self.checks_left().min(first_checks),
@@ -72,7 +90,6 @@ impl RoomView<'_> {
             replies.extend(read.rows(from..to, true, limit - replies.len())?);
         }
         self.checked_replies.set(self.checked_replies.get() + replies.len());
-        let (mut count, mut last) = (readable_replies(&content, (room, thread), &row)?.0, None);
         let (uncounted, mut cache) = (Uncounted::in_thread(room, thread), None);
         for (index, (at::Answer { seq, .. }, entry)) in replies.into_iter().enumerate() {
             // Every redacted reply is uncounted, so most replies need not be read.
@@ -81,14 +98,14 @@ impl RoomView<'_> {
                 continue;
             }
             let reply = content.require(at::Message { room, seq })?;
+            takes_part |= reply.sender == user && reply.text.is_some();
             if reply.text.is_none() || (has_blocks && blocks::is_blocked(read, reply.sender, user)?) {
                 count = count.saturating_sub(1);
             } else if last.is_none() {
                 last = self.event(Point::of_message(reply.head.created_rev, seq, 0))?;
             }
         }
-        let is_followed = read.row(at::Follow { room, user, thread })?.is_some();
-        Ok(last.map(|last| (count, last, is_followed)))
+        Ok(last.map(|last| (count, last, takes_part)))
     }
 
     /// Sums up the replies that are in no native thread, because they or their root are no messages.

@@ -8,6 +8,7 @@ use super::{SendEvent, message};
 use crate::access::event_ids::EventId;
 use crate::access::event_kinds::{MEMBER, MESSAGE, REACTION};
 use crate::access::levels;
+use crate::access::room_state::{parse, state_event};
 use crate::accounts::blocks;
 use crate::chat::{posting, reactions};
 use crate::engine::prelude::*;
@@ -55,6 +56,13 @@ pub(super) fn admit<V: View>(context: &Context<'_, V>, event: &SendEvent, conten
     match (check(), wordless) {
         (Err(Stop::Refused(_)), Some(wordless)) => {
             *content = wordless;
+            // A member who may not choose a new nickname keeps the old one. The profile would reveal their name.
+            if content["membership"] == "join"
+                && let Some((_, own)) = state_event(&read, event.room, MEMBER, &who.id.to_string())?
+                && parse(own.inline_content())["membership"] == "join"
+            {
+                *content = parse(own.inline_content());
+            }
             Ok(false)
         }
         (result, _) => result,

@@ -59,7 +59,11 @@ pub(super) fn put<V: View>(
     undo::members::restore_now(context, (room, &name), id)?;
     let before = context.read().row(at::MatrixMember { user: id, room })?;
     let was = before.map_or(Leave, |row| row.membership);
-    MatrixRefusal::WrongMembership.unless(expects_ban.is_none_or(|expected| expected == (was == Ban)))?;
+    let wrong_ban = match context.version >= MATRIX_ROOMS {
+        true => MatrixRefusal::WrongBan,
+        false => MatrixRefusal::WrongMembership,
+    };
+    wrong_ban.unless(expects_ban.is_none_or(|expected| expected == (was == Ban)))?;
     MatrixRefusal::LevelTooLow.unless(!is_self || expects_ban != Some(true))?;
     // A native room has no place for a member's own words here, and its rules for posting would not cover them.
     if is_self && !found.is_matrix.0 {

@@ -101,6 +101,7 @@ pub(super) fn send<V: View>(
         find_message(context, room, &content["m.relates_to"]["event_id"])?,
     );
     let target = target.filter(|(_, row)| row.text.is_some());
+    referrers::check_thread(context, id, &content, target.as_ref().map(|(_, row)| row))?;
     let is_own = target.as_ref().is_some_and(|(_, row)| row.sender == context.caller.id);
     let edits_message = kind == MESSAGE && is_own && is_plain_edit(&content);
     match (kind, relation, &target) {

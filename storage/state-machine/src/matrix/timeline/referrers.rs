@@ -89,6 +89,35 @@ pub(crate) fn add<V: View>(
     Ok(())
 }
 
+/// Refuses a reply whose thread would begin at another reply, an edit or a reaction. Clients could not show it.
+/// `message` is the root, if that has been read already.
+pub(crate) fn check_thread<V: View>(
+    context: &Context<'_, V>,
+    room: RoomId,
+    content: &Value,
+    message: Option<&MessageRow>,
+) -> Result<(), Stop> {
+    let Some((List::Replies, point)) = relation(room, content).filter(|_| context.version >= STAYS) else {
+        return Ok(());
+    };
+    let (read, is_reply) = (context.read(), |row: &MessageRow| {
+        row.text.is_some() && row.thread.0.is_some()
+    });
+    let is_nested = match (message, point.seq()) {
+        (Some(row), _) => is_reply(row),
+        (None, Some(seq)) => read
+            .unrestricted()
+            .row(at::Message { room, seq })?
+            .as_ref()
+            .is_some_and(is_reply),
+        (None, None) => read
+            .unrestricted()
+            .row(at::Timeline { room, point })?
+            .is_some_and(|root| root.message().is_some() || relation(room, &parse(root.inline_content())).is_some()),
+    };
+    MatrixRefusal::NestedThread.unless(!is_nested)
+}
+
 /// Refuses a reaction that the caller has already given to an event that is no message.
 pub(crate) fn check_reaction<V: View>(context: &Context<'_, V>, room: RoomId, content: &Value) -> Result<(), Stop> {
     let Some((list, target)) = relation(room, content) else {
