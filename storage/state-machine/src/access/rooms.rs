@@ -194,7 +194,7 @@ pub(crate) fn visible_target<V: View + ?Sized>(
     Ok(is_seen.then_some(user))
 }
 
-/// The maximum number of upgrades that [`after_upgrades`] follows. It ends at the room that it has reached then.
+/// The maximum number of upgrades that [`successors`] follows. It ends at the room that it has reached then.
 const UPGRADES_MAX: usize = 16;
 
 /// Returns the room with the Matrix id `id`, if it exists and an upgrade of `old` has made it.
@@ -213,19 +213,21 @@ pub(crate) fn successor<V: View + ?Sized>(
     Ok(None)
 }
 
-/// Returns the room that has replaced this one, or else the room itself.
-pub(crate) fn after_upgrades<V: View + ?Sized>(read: &Reader<'_, V>, mut room: RoomId) -> Result<RoomId, Fatal> {
+/// Returns the rooms that have replaced this one, the newest last.
+pub(crate) fn successors<V: View + ?Sized>(read: &Reader<'_, V>, mut room: RoomId) -> Result<Vec<RoomId>, Fatal> {
+    let mut rooms = Vec::new();
     if read.version()? < MATRIX_ROOMS || !read.has_room(room)? {
-        return Ok(room);
+        return Ok(rooms);
     }
-    for _ in 0..UPGRADES_MAX {
+    while rooms.len() < UPGRADES_MAX {
         let tombstone = state_content(read, room, TOMBSTONE)?;
-        match successor(read, room, tombstone["replacement_room"].as_str())? {
-            Some(next) => room = next,
-            None => break,
-        }
+        let Some(next) = successor(read, room, tombstone["replacement_room"].as_str())? else {
+            break;
+        };
+        rooms.push(next);
+        room = next;
     }
-    Ok(room)
+    Ok(rooms)
 }
 
 /// The maximum number of rooms in a restricted join rule that are searched for the user.

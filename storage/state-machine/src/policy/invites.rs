@@ -1,6 +1,6 @@
 //! The policy for new people: who besides admins may invite them, and the rooms in which they start.
 
-use crate::access::rooms::after_upgrades;
+use crate::access::rooms::successors;
 use crate::accounts::refusal::AccountRefusal;
 use crate::engine::prelude::*;
 use crate::{fields, names};
@@ -154,7 +154,7 @@ pub(crate) fn joinable_ids(rooms: &[RoomNameRow]) -> Result<Vec<RoomId>, Stop> {
 pub(crate) fn room_names<V: View + ?Sized>(read: &Reader<'_, V>, rooms: &[RoomId]) -> Result<Vec<String>, Fatal> {
     let mut found = Vec::new();
     for &room in rooms {
-        let room = after_upgrades(read, room)?;
+        let room = successors(read, room)?.pop().unwrap_or(room);
         found.extend(read.row(at::Room { room })?.map(|row| row.name));
     }
     Ok(found)
