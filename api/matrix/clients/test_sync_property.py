@@ -60,7 +60,12 @@ class Client:
             state, timeline = self.state[room.id], self.timeline[room.id]
             # Only a sync has the state events from between two stays.
             paged = ids(user.events(room))
-            assert ids(event for event in timeline if "state_key" not in event or event["event_id"] in paged) == paged
+            assert [event_id for event_id in ids(timeline) if event_id in paged] == paged
+            assert len(set(ids(timeline))) == len(timeline)
+            for event in timeline:
+                if event["event_id"] not in paged:
+                    assert "state_key" in event and event["unsigned"]["membership"] != "join"
+                    assert state["m.room.history_visibility", ""]["content"]["history_visibility"] != "shared"
             assert sorted(ids(state.values())) == sorted(ids(user.get(f"{room.matrix}/state")))
             assert roles(state) == user.roles(room)
             assert state["m.room.name", ""]["content"]["name"] == user.get(room.v1)["title"]

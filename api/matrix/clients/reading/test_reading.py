@@ -5,9 +5,10 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from people import CLIENT, CLIENT_V1, ROOT, ok, related, text
+from devices import enable_matrix, own_node
+from people import CLIENT, CLIENT_V1, ROOT, User, ok, related, text
 
-from support import WAIT_S
+from support import WAIT_S, long, until
 
 
 def set_visibility(user, room, value):
@@ -49,29 +50,61 @@ def test_each_event_keeps_the_visibility_of_its_time(ada, bob):
         assert bob.request("GET", f"{CLIENT}/events/{event_id}").status_code == 404
 
 
+def send_at(root, room, *seconds):
+    sender = root.get(f"{room.v1}/members")["members"][0]["user"]
+    for second in seconds:
+        message = {"text": "old", "sender": sender, "sent_at": f"2020-01-01T00:00:{second}Z"}
+        ok(root.request("POST", f"{room.v1}/messages/batch", {"messages": [message]}))
+
+
+def check_times(user, room, around):
+    path = f"{CLIENT_V1}/rooms/{room.id}/timestamp_to_event"
+    events = sorted(user.events(room), key=lambda event: event["origin_server_ts"])
+    for ts in {event["origin_server_ts"] + offset for event in around for offset in (0, 1)}:
+        later = [event for event in events if event["origin_server_ts"] >= ts]
+        earlier = [event for event in events[::-1] if event["origin_server_ts"] <= ts]
+        for direction, wanted in [("f", later), ("b", earlier)]:
+            found = user.request("GET", path, ts=ts, dir=direction).json()
+            assert found.get("event_id", found.get("errcode")) == [*ids(wanted), "M_NOT_FOUND"][0]
+
+
+@long
+def test_an_upgrade_fills_the_indexes_and_retention_empties_them(tmp_path):
+    with own_node(tmp_path, "--cluster-version-max=5") as root:
+        enable_matrix(root)
+        ok(root.request("POST", "/v1/users", {"user": "ada"}))
+        ada = User("ada", ok(root.request("POST", "/v1/users/ada/sessions", {}))["token"], root.url)
+        room = ada.matrix.create_room()
+        topic = ok(ada.matrix.set_state(room, "m.room.topic", {"topic": "Chess"}))["event_id"]
+        ok(ada.matrix.send_event(room, "m.reaction", related("m.annotation", topic, key="yes")))
+        message = ada.say(room, "Chess?")
+        ok(ada.matrix.send_event(room, "org.example.move", related("m.thread", message.event_id)))
+        send_at(root, room, 20, 40, 10, 30, 50, 15, 45, 25)
+        events = ada.events(room)
+
+    def reactions():
+        return ada.get(f"{CLIENT_V1}/rooms/{room.id}/relations/{topic}")["chunk"]
+
+    with own_node(tmp_path):
+        until(reactions)
+        until(lambda: "m.thread" in str(ada.event(message)))
+        check_times(ada, room, events)
+        ok(ada.request("PATCH", room.v1, {"retention": {"messages": 4}}))
+        until(lambda: len(ada.messages(room)) == 4)
+        check_times(ada, room, events)
+        assert reactions() == []
+
+
 def test_a_time_finds_the_nearest_readable_event(ada, bob):
     room = ada.matrix.create_room("joined")
     path = f"{CLIENT_V1}/rooms/{room.id}/timestamp_to_event"
-
-    def send_at(*seconds):
-        for second in seconds:
-            message = {"text": "old", "sender": ada.name, "sent_at": f"2020-01-01T00:00:{second}Z"}
-            ok(ROOT.request("POST", f"{room.v1}/messages", message))
-
-    send_at(20, 40, 10)
+    send_at(ROOT, room, 20, 40, 10)
     assert bob.request("GET", path, ts=0).status_code == 403
     ada.add(room, bob)
-    send_at(30, 50, 15, 45, 55, 55)
+    send_at(ROOT, room, 30, 50, 15, 45, 55, 55)
     ada.say(room, "new")
-    times = {event["origin_server_ts"] + offset for event in ada.events(room) for offset in (0, 1)}
     for user in (ada, bob):
-        events = sorted(user.events(room), key=lambda event: event["origin_server_ts"])
-        for ts in times:
-            later = [event for event in events if event["origin_server_ts"] >= ts]
-            earlier = [event for event in events[::-1] if event["origin_server_ts"] <= ts]
-            for direction, wanted in [("f", later), ("b", earlier)]:
-                found = user.request("GET", path, ts=ts, dir=direction).json()
-                assert found.get("event_id", found.get("errcode")) == [*ids(wanted), "M_NOT_FOUND"][0]
+        check_times(user, room, ada.events(room))
     for params in ({}, {"ts": "noon"}, {"ts": 1, "dir": "up"}):
         assert ada.request("GET", path, **params).status_code == 400
 
@@ -156,5 +189,8 @@ def test_a_lazy_sync_repeats_a_member_only_on_request(ada, bob):
         answer = bob.get(f"{CLIENT}/sync", since=since, filter={"room": {"state": {"lazy_load_members": True} | state}})
         return answer["next_batch"], [it["state_key"] for it in answer["rooms"]["join"][room.id]["state"]["events"]]
 
-    since, members = sync(bob.sync()["next_batch"])
+    first = bob.sync()["next_batch"]
+    # The client does not get this answer.
+    sync(first)
+    since, members = sync(first)
     assert [members, sync(since)[1], sync(since, include_redundant_members=True)[1]] == [[ada.id], [], [ada.id]]

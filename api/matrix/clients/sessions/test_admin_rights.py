@@ -56,6 +56,7 @@ def test_lists_and_search(team, hidden):
     for path in ("/v1/overview", "/v1/search?q=saffron"):
         until(lambda path=path: "saffron" in str(team.full.get(path)))
         assert "saffron" not in str(team.weak.get(path))
+    team.owner.say(hidden.room, "pepper")
     for user, first_seq in ((team.weak, 2), (team.full, 1)):
         assert [it["first_seq"] for it in user.get("/v1/rooms")["rooms"] if it["room"] == hidden.room.name] == [
             first_seq
