@@ -1,6 +1,6 @@
 // A person opens an app's link in Chromium, signs in and agrees. Prints the URL that leads back to the app.
 //
-//   node person.js LINK REDIRECT_URI [USER PASSWORD CODE]     without a user, through the company's login
+//   node person.js LINK [REDIRECT_URI [USER PASSWORD CODE]]     without a user, through the company's login
 
 import assert from "node:assert/strict";
 import { openPage, startBrowser, until } from "../../../web/test/browser.js";
@@ -18,6 +18,21 @@ try {
   } else {
     await page.getByRole("button", { name: "Example Corp" }).click();
   }
+  if (redirectUri) {
+    console.log(await consent());
+  } else {
+    await page.getByRole("button", { name: "Allow" }).click();
+    await page.getByRole("heading", { name: "Done" }).waitFor();
+  }
+  assert.deepEqual(page.problems, []);
+} catch (error) {
+  console.error(page.url(), await page.innerText("body"));
+  throw error;
+} finally {
+  await browser.close();
+}
+
+async function consent() {
   const { host, protocol } = new URL(redirectUri);
   const receiver = await page.getByText("Access goes to:").textContent();
   assert.ok(receiver.includes(host || protocol), receiver);
@@ -30,11 +45,5 @@ try {
   await page.route(`${redirectUri}*`, (route) => route.fulfill({ body: "the app" }));
   await page.getByRole("button", { name: "Allow" }).click({ noWaitAfter: true });
   await until(() => callback?.startsWith(redirectUri), "the way back to the app");
-  assert.deepEqual(page.problems, []);
-  console.log(callback);
-} catch (error) {
-  console.error(page.url(), await page.innerText("body"));
-  throw error;
-} finally {
-  await browser.close();
+  return callback;
 }

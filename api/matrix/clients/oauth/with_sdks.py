@@ -76,12 +76,17 @@ def second_factor(nodes):
     return name, [name, PASSWORD, add_second_factor(User(name, session["token"], URLS[0]))[0]]
 
 
-async def sign_in(app, name, typed):
-    command = ["node", Path(__file__).with_name("person.js"), await app.link(), app.redirect_uri, *typed]
+async def agree(*arguments):
+    command = ["node", Path(__file__).with_name("person.js"), *arguments]
     person = await asyncio.create_subprocess_exec(*command, stdout=PIPE)
     callback, _ = await person.communicate()
     assert person.returncode == 0
-    assert await app.finish(callback.decode().strip()) == f"@{name}:{SERVER}"
+    return callback.decode().strip()
+
+
+async def sign_in(app, name, typed):
+    callback = await agree(await app.link(), app.redirect_uri, *typed)
+    assert await app.finish(callback) == f"@{name}:{SERVER}"
 
 
 @pytest.mark.parametrize("way", ["company", "second_factor"])
@@ -107,7 +112,9 @@ async def test_an_app_signs_in_renews_without_its_leader_joins_and_signs_out(req
 
     ada = User(name, await app.token(), URLS[0])
     keys = keys_of(ada, bob)
-    assert [device["unsigned"]["device_display_name"] for device in keys["device_keys"][ada.id].values()] == ["Tea"]
+    [device] = ada.get(f"{CLIENT}/devices")["devices"]
+    assert device["display_name"] == "Tea"
+    assert device["device_id"] in keys["device_keys"][ada.id]
     assert ada.id in keys["master_keys"]
     await app.sign_out()
     assert refusal(ada.request("GET", f"{CLIENT}/account/whoami")) == (401, "M_UNKNOWN_TOKEN")
@@ -124,6 +131,17 @@ async def test_an_app_learns_that_the_company_has_signed_its_user_out(proxy, app
     assert not await app.was_signed_out()
     assert issuer.log_out(sub=issuer.person) == 200
     await until(app.was_signed_out)
+
+
+@pytest.mark.parametrize("app", [RustApp], indirect=True)
+async def test_a_user_allows_new_cross_signing_keys_on_the_page(nodes, proxy, app, company):
+    proxy.may_renew.set()
+    await sign_in(app, *company)
+    bob = nodes.user("bob")
+    old = keys_of(app.device, bob)["master_keys"][app.device.id]["keys"]
+    handle = await app.device.encryption.reset_identity()
+    await asyncio.gather(handle.reset(None), agree(handle.auth_type().info.approval_url))
+    assert keys_of(app.device, bob)["master_keys"][app.device.id]["keys"] != old
 
 
 # The Rust SDK signs out only after `invalid_grant`.

@@ -10,6 +10,8 @@ from support import WAIT_S
 PASSWORD = "correct horse"
 UNREADABLE = "(unable to decrypt)"
 ROOMS_MAX = 1000
+# The SDK can abort the process when Python frees the last object of a client, so all devices are kept.
+DEVICES = []
 
 
 async def until(read, wanted=True):
@@ -112,6 +114,7 @@ class Device:
     async def start(cls, client):
         self = cls()
         self.client = client
+        DEVICES.append(self)
         self.id, self.encryption = self.client.user_id(), self.client.encryption()
         await self.encryption.wait_for_e2ee_initialization_tasks()
         self.sync = await self.client.sync_service().finish()
