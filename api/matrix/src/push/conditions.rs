@@ -1,13 +1,13 @@
 //! The conditions of push rules.
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::BTreeMap;
 
 use quorate_state_machine::matrix::Event;
 use serde_json::{Value, json};
 
 use super::recipient::RoomFacts;
 use super::rules::{LOCALPART, USER_ID};
-use crate::events::content_of;
 
 /// A pattern is matched with this many characters at the beginning of a text.
 const TEXT_CHARS_MAX: usize = 2000;
@@ -17,23 +17,66 @@ const CHEAP_COMPARISONS_MAX: usize = 1000;
 
 /// An event, as the rules of one user see it.
 pub(crate) struct Subject<'a> {
+    /// Rules read its sender and content only through the methods, which note the findings.
     pub(super) event: Value,
     user_id: String,
     display_name: String,
     members: u64,
     power_levels: &'a Value,
     comparisons_left: Cell<usize>,
+    findings: RefCell<Findings>,
+}
+
+/// What the rules have found in an event's sender and content. They decide alike wherever they would find the same.
+#[derive(Default)]
+pub(super) struct Findings {
+    sender: Option<String>,
+    /// The values of the content, by their paths.
+    values: BTreeMap<Vec<String>, Option<Value>>,
+    /// The patterns that were tried on the body, and whether they matched.
+    patterns: Vec<(Vec<Part>, bool)>,
+    /// The comparisons that were needed, also beyond the limit.
+    comparisons: usize,
+}
+
+impl Findings {
+    /// Returns whether the rules would find the same in another event. Adds the comparisons to `spent`.
+    pub(super) fn hold_for(&self, sender: &str, content: &Value, spent: &mut usize) -> bool {
+        let (body, lowered) = (content["body"].as_str(), OnceCell::new());
+        self.sender.as_deref().is_none_or(|own| own == sender)
+            && self.comparisons <= COMPARISONS_MAX
+            && self
+                .values
+                .iter()
+                .all(|(path, value)| follow(content, path) == value.as_ref())
+            && self.patterns.iter().all(|(parts, has_matched)| {
+                let Some(body) = body else { return !*has_matched };
+                *spent += cost(body, parts);
+                self.comparisons + *spent <= COMPARISONS_MAX
+                    && has_parts(lowered.get_or_init(|| lower(body)).as_slice(), parts, true) == *has_matched
+            })
+    }
+}
+
+fn follow<'a>(value: &'a Value, path: &[String]) -> Option<&'a Value> {
+    path.iter().try_fold(value, |value, key| value.get(key))
+}
+
+/// Returns the comparisons that a match takes from the limit.
+fn cost(text: &str, parts: &[Part]) -> usize {
+    let cost = text.len().min(TEXT_CHARS_MAX) * parts.iter().map(|part| part.len() + 1).sum::<usize>();
+    if cost > CHEAP_COMPARISONS_MAX { cost } else { 0 }
 }
 
 impl<'a> Subject<'a> {
-    pub(super) fn new(user_id: &str, event: &Event, room: &'a RoomFacts) -> Self {
+    pub(super) fn new(user_id: &str, event: &Event, content: &Value, room: &'a RoomFacts) -> Self {
         Self {
             event: json!({
                 "type": event.kind,
                 "sender": event.sender,
                 "room_id": room.id,
                 "state_key": event.state_key,
-                "content": content_of(event),
+                "content": content,
             }),
             user_id: user_id.to_owned(),
             display_name: room.member.content["displayname"]
@@ -43,11 +86,22 @@ impl<'a> Subject<'a> {
             members: room.members,
             power_levels: &room.levels.content,
             comparisons_left: Cell::new(COMPARISONS_MAX),
+            findings: RefCell::default(),
         }
     }
 
     pub(super) fn comparisons(&self) -> usize {
         COMPARISONS_MAX - self.comparisons_left.get()
+    }
+
+    pub(super) fn into_findings(self) -> Findings {
+        self.findings.into_inner()
+    }
+
+    pub(super) fn sender(&self) -> &str {
+        let sender = self.event["sender"].as_str().unwrap_or_default();
+        self.findings.borrow_mut().sender = Some(sender.to_owned());
+        sender
     }
 
     /// An unknown kind of condition is never met.
@@ -69,7 +123,7 @@ impl<'a> Subject<'a> {
             }
             "room_member_count" => compare(self.members, condition["is"].as_str().unwrap_or_default()),
             "sender_notification_permission" => {
-                let (levels, sender) = (self.power_levels, self.event["sender"].as_str().unwrap_or_default());
+                let (levels, sender) = (self.power_levels, self.sender());
                 let own = levels["users"][sender].as_i64().or(levels["users_default"].as_i64());
                 own.unwrap_or(0) >= levels["notifications"][key].as_i64().unwrap_or(50)
             }
@@ -90,30 +144,48 @@ impl<'a> Subject<'a> {
     }
 
     fn has_parts(&self, key: &str, parts: &[Part]) -> bool {
-        let Some(text) = self.property(key).and_then(Value::as_str) else {
-            return false;
+        let is_body = key == "content.body";
+        let text = if is_body {
+            self.event["content"].get("body")
+        } else {
+            self.property(key)
         };
-        let cost = text.len().min(TEXT_CHARS_MAX) * parts.iter().map(|part| part.len() + 1).sum::<usize>();
-        if cost > CHEAP_COMPARISONS_MAX {
+        let mut findings = self.findings.borrow_mut();
+        let has_matched = text.and_then(Value::as_str).is_some_and(|text| {
+            let cost = cost(text, parts);
+            findings.comparisons += cost;
             let Some(left) = self.comparisons_left.get().checked_sub(cost) else {
                 return false;
             };
             self.comparisons_left.set(left);
-        }
-        has_parts(&lower(text), parts, key == "content.body")
+            has_parts(&lower(text), parts, is_body)
+        });
+        findings.patterns.extend(is_body.then(|| (parts.to_vec(), has_matched)));
+        has_matched
     }
 
     /// Follows a path of keys, which dots separate. A backslash makes a dot or a backslash part of a key.
-    fn property(&self, path: &str) -> Option<&Value> {
-        let (mut value, mut key, mut rest) = (&self.event, String::new(), path.chars().peekable());
+    pub(super) fn property(&self, path: &str) -> Option<&Value> {
+        let (mut keys, mut key, mut rest) = (Vec::<String>::new(), String::new(), path.chars().peekable());
         while let Some(c) = rest.next() {
             match c {
                 '\\' => key.push(rest.next_if(|next| matches!(next, '.' | '\\')).unwrap_or(c)),
-                '.' => value = value.get(std::mem::take(&mut key))?,
+                '.' => keys.push(std::mem::take(&mut key)),
                 c => key.push(c),
             }
         }
-        value.get(key)
+        keys.push(key);
+        let value = follow(&self.event, &keys);
+        if keys[0] == "sender" {
+            self.sender();
+        } else if keys[0] == "content" {
+            let mut findings = self.findings.borrow_mut();
+            findings
+                .values
+                .entry(keys.split_off(1))
+                .or_insert_with(|| value.cloned());
+        }
+        value
     }
 }
 
@@ -175,6 +247,7 @@ mod tests {
             members: 3,
             power_levels: &Value::Null,
             comparisons_left: Cell::new(COMPARISONS_MAX),
+            findings: RefCell::default(),
         }
     }
 

@@ -17,6 +17,13 @@ const EVENTS_AT_ONCE: usize = 50;
 /// The events that a long and a quick read may look at. Further rooms get the counts of `/v1`.
 const LONG_WORK_MAX: usize = 20_000;
 const QUICK_WORK_MAX: usize = 100;
+/// After so many events, a first screen and a push count only the rooms that have at most [`EVENTS_AT_ONCE`] new ones.
+pub(crate) const SCREEN_BACKLOG_MAX: usize = 2000;
+pub(super) const PUSH_BACKLOG_MAX: usize = 500;
+/// The further events that they may look at.
+const HURRIED_WORK_MAX: usize = 2000;
+/// So many of a room's last messages usually show that it is unread.
+const SAMPLE_MESSAGES: u64 = 2;
 /// The size of each half of the cache, in events of about 50 bytes. When the newer half is full, the older is dropped.
 const CACHED_EVENTS_MAX: usize = 200_000;
 /// What a room counts for in the cache, beside its events.
@@ -33,11 +40,20 @@ pub(crate) struct Count {
 /// The count of each unread thread, by its root. `None` has the other events.
 pub(crate) type Counts = BTreeMap<Option<Point>, Count>;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Total,
+    ByThread,
+    /// It only matters whether the count is 0.
+    Badge,
+}
+
 /// Counts for one user in one read.
 pub(crate) struct Counter<'a> {
     cache: &'a CountCache,
     user: Recipient<'a>,
     work_max: usize,
+    backlog_max: usize,
     /// A hash of the user's rules and ignored users.
     settings: OnceCell<u64>,
 }
@@ -48,8 +64,18 @@ impl<'a> Counter<'a> {
             cache,
             user: Recipient::new(state)?,
             work_max: if is_long { LONG_WORK_MAX } else { QUICK_WORK_MAX },
+            backlog_max: usize::MAX,
             settings: OnceCell::new(),
         })
+    }
+
+    /// Lowers the limits, because somebody waits.
+    pub(crate) fn hurried(self, backlog_max: usize) -> Self {
+        Self {
+            work_max: backlog_max + HURRIED_WORK_MAX,
+            backlog_max,
+            ..self
+        }
     }
 
     pub(crate) fn is_exhausted(&self) -> bool {
@@ -63,7 +89,8 @@ impl<'a> Counter<'a> {
             if let Some(own) = state.membership(id)?.filter(|own| own.membership == Membership::Invite) {
                 badge += u64::from(!self.user.ignored.has(&state.own_member_event(id, &own)?.sender));
             } else if let Some(room) = state.find_room(id)? {
-                badge += u64::from(self.total(&room, &ids::room_id(id, server_name))?.notifications > 0);
+                let counts = self.count_for(&room, &ids::room_id(id, server_name), Purpose::Badge)?;
+                badge += u64::from(counts.values().any(|count| count.notifications > 0));
             }
         }
         Ok(badge)
@@ -75,14 +102,22 @@ impl<'a> Counter<'a> {
     }
 
     pub(crate) fn count(&self, room: &RoomView<'_>, room_id: &str, by_thread: bool) -> Result<Counts, Fatal> {
+        self.count_for(
+            room,
+            room_id,
+            if by_thread { Purpose::ByThread } else { Purpose::Total },
+        )
+    }
+
+    fn count_for(&self, room: &RoomView<'_>, room_id: &str, purpose: Purpose) -> Result<Counts, Fatal> {
         let mut counts = Counts::from([(None, Count::default())]);
         let mut add = |root: Option<Point>, notifications: u64, highlights: u64| {
-            let count = counts.entry(root.filter(|_| by_thread)).or_default();
+            let count = counts.entry(root.filter(|_| purpose == Purpose::ByThread)).or_default();
             count.notifications += notifications;
             count.highlights += highlights;
         };
         let (is_muted, level) = room.native_settings()?;
-        if let Some(events) = self.unread(room, room_id, level)? {
+        if let Some(events) = self.unread(room, room_id, level, purpose == Purpose::Badge && !is_muted)? {
             for event in events.iter().filter(|event| event.is_highlight || !is_muted) {
                 add(event.root, 1, u64::from(event.is_highlight));
             }
@@ -95,8 +130,14 @@ impl<'a> Counter<'a> {
         Ok(counts)
     }
 
-    /// Returns `None` if that is too much work.
-    fn unread(&self, room: &RoomView<'_>, room_id: &str, level: Option<bool>) -> Result<Option<Vec<Unread>>, Fatal> {
+    /// Returns `None` if that is too much work. If `wants_any`, it may return only the last events.
+    fn unread(
+        &self,
+        room: &RoomView<'_>,
+        room_id: &str,
+        level: Option<bool>,
+        wants_any: bool,
+    ) -> Result<Option<Vec<Unread>>, Fatal> {
         let Recipient {
             state, rules, ignored, ..
         } = &self.user;
@@ -117,10 +158,15 @@ impl<'a> Counter<'a> {
             hash((changes, ignored.ids()))
         });
         let settings = hash((settings, state.position.epoch, own.joined, level));
-        let known = self
-            .cache
-            .get(key)
-            .filter(|known| known.settings == settings && known.start <= start);
+        let known = self.cache.get(key).filter(|known| known.settings == settings);
+        let sample = match wants_any && known.as_ref().is_none_or(|known| known.start > start) {
+            true => room
+                .message_before_last(SAMPLE_MESSAGES - 1)?
+                .filter(|first| *first > start),
+            false => None,
+        };
+        let start = sample.unwrap_or(start);
+        let known = known.filter(|known| known.start <= start);
         let (from, known) = known.map_or((start, Vec::new()), |known| (known.end.max(start), known.events));
         let mut search = Search {
             counter: self,
@@ -150,6 +196,9 @@ impl<'a> Counter<'a> {
                     events,
                 },
             );
+        }
+        if sample.is_some() && search.events.is_empty() {
+            return self.unread(room, room_id, level, false);
         }
         Ok(Some(search.events))
     }
@@ -185,7 +234,7 @@ impl Search<'_> {
     fn is_unread(&mut self, point: Point, root: Option<Point>) -> Result<bool, Fatal> {
         let mark = match self.marks.get(&root) {
             _ if point < self.start => return Ok(false),
-            Some(mark) => *mark,
+            Some(mark) => return Ok(point > *mark),
             None => self.room.read_through(root)?,
         };
         self.marks.insert(root, mark);
@@ -196,18 +245,26 @@ impl Search<'_> {
     fn add_from(&mut self, from: Point) -> Result<bool, Fatal> {
         let (room, mut next, mut redacted) = (self.room, Some(Point::END), Vec::new());
         let known = std::mem::take(&mut self.events);
+        let is_late = self.counter.user.work.get() >= self.counter.backlog_max;
+        if is_late && room.message_before_last(EVENTS_AT_ONCE as u64)? >= Some(from) {
+            return Ok(false);
+        }
         for _ in 0..EVENTS_MAX / EVENTS_AT_ONCE {
             let Some(end) = next.filter(|_| !self.counter.is_exhausted()) else {
                 break;
             };
             let page = room.events(from..end, true, EVENTS_AT_ONCE, &|_| true)?;
-            for event in page.events {
+            let mut events = page.events.into_iter().peekable();
+            while let Some(event) = events.next() {
+                let has_raised_count = events
+                    .peek()
+                    .is_some_and(|before| room.has_raised_count(&event, before));
                 if event.kind == REDACTION {
                     redacted.push(event.redacts.map(|target| target.point));
                 }
                 self.facts.step_back(room, &event)?;
                 if let Some(event) = room.announced_by(event)? {
-                    self.add(&event)?;
+                    self.add(&event, has_raised_count)?;
                 }
             }
             next = page.next;
@@ -217,7 +274,7 @@ impl Search<'_> {
                 if (from..end).contains(&point)
                     && let Some(event) = room.event(point)?
                 {
-                    self.add(&event)?;
+                    self.add(&event, false)?;
                 }
             }
         }
@@ -244,7 +301,7 @@ impl Search<'_> {
         Ok(true)
     }
 
-    fn add(&mut self, event: &Event) -> Result<(), Fatal> {
+    fn add(&mut self, event: &Event, has_raised_count: bool) -> Result<(), Fatal> {
         let (counter, point, root) = (self.counter, event.id.point, self.room.root_of(event)?);
         counter.user.add_work(1);
         if counter.is_exhausted() || !self.is_unread(point, root)? {
@@ -252,7 +309,11 @@ impl Search<'_> {
         }
         if self.room.is_read_by_sending(event, root)? {
             self.marks.insert(root, point);
-        } else if let Some(is_highlight) = counter.user.highlights(self.room, event, &mut self.facts)? {
+        } else if let Some(is_highlight) =
+            counter
+                .user
+                .highlights(self.room, event, has_raised_count, &mut self.facts)?
+        {
             self.events.push(Unread {
                 point,
                 root,

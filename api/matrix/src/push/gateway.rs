@@ -13,7 +13,7 @@ use quorate_state_machine::matrix::{EditPusher, EventId, Pusher, Snapshot, ids};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
-use super::counts::Counter;
+use super::counts::{Counter, PUSH_BACKLOG_MAX};
 use super::recipient::{Recipient, RoomFacts};
 use super::rules;
 use crate::events::{content_of, state_text};
@@ -54,7 +54,9 @@ impl Notification {
     /// Returns what every notification has: the device, and the number for its icon.
     fn with_badge(&self, own: &Snapshot<'_>) -> Result<Value, Stop> {
         let (leader, pusher) = (&self.leader, self.fields());
-        let badge = Counter::new(own, &leader.counts, true)?.badge(&leader.server_name)?;
+        let badge = Counter::new(own, &leader.counts, true)?
+            .hurried(PUSH_BACKLOG_MAX)
+            .badge(&leader.server_name)?;
         leader.badges.put(self.user, &self.pusher, badge);
         let mut data = pusher["data"].as_object().cloned().unwrap_or_default();
         data.remove("url");

@@ -3,6 +3,7 @@
 //! Nothing is decided during a send. The rules and the room's state are read as they were at the event.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use quorate_state_machine::matrix::kinds::{MEMBER, POWER_LEVELS};
@@ -10,13 +11,15 @@ use quorate_state_machine::matrix::{Event, Membership, Point, RoomView, Snapshot
 use quorate_state_machine::{Fatal, Revision, UserId};
 use serde_json::Value;
 
-use super::conditions::Subject;
+use super::conditions::{Findings, Subject};
 use super::rules::{self, PushRules};
 use crate::events::{Ignored, content_of};
 
 /// So many bytes of rules, or comparisons of patterns, are as much work as one ordinary event.
 const BYTES_PER_EVENT: usize = 4096;
 const COMPARISONS_PER_EVENT: usize = 10_000;
+/// The number of a room's last decisions that are tried before the rules.
+const DECISIONS_MAX: usize = 8;
 
 pub(crate) struct Recipient<'a> {
     pub(super) state: &'a Snapshot<'a>,
@@ -25,6 +28,8 @@ pub(crate) struct Recipient<'a> {
     /// The work so far, in ordinary events.
     pub(super) work: Cell<usize>,
     user_id: String,
+    /// The senders of whom an event has counted.
+    unblocked: RefCell<BTreeSet<UserId>>,
     /// The former rules that were last needed, and the revision for which they were.
     former: RefCell<Option<(PushRules, Revision)>>,
 }
@@ -37,6 +42,7 @@ impl<'a> Recipient<'a> {
             ignored: Ignored::read(state)?,
             work: Cell::new(0),
             user_id: state.user_id(state.me())?,
+            unblocked: RefCell::default(),
             former: RefCell::new(None),
         })
     }
@@ -47,13 +53,14 @@ impl<'a> Recipient<'a> {
         match self.state.membership(id)? {
             Some(own) if own.membership == Membership::Invite && own.event == point => {
                 facts.member = StateAt::default();
-                Ok(self.by_rules(event, facts, None))
+                facts.decisions.clear();
+                Ok(self.by_rules(event, facts, None).cloned())
             }
             Some(own) if own.membership == Membership::Join && own.member_since < Some(point) => {
                 match self.state.find_room(id)? {
                     // The room may hide an edit of an earlier message.
                     Some(room) if room.may_notify(event)? && room.event(point)?.is_some() => {
-                        self.in_room(&room, event, facts)
+                        Ok(self.in_room(&room, event, facts)?.cloned())
                     }
                     _ => Ok(None),
                 }
@@ -67,29 +74,50 @@ impl<'a> Recipient<'a> {
         &self,
         room: &RoomView<'_>,
         event: &Event,
+        has_raised_count: bool,
         facts: &mut RoomFacts,
     ) -> Result<Option<bool>, Fatal> {
-        Ok(match self.in_room(room, event, facts)? {
-            Some(actions) if room.may_count(event)? => Some(rules::is_highlight(&actions)),
-            _ => None,
-        })
+        let Some(is_highlight) = self.in_room(room, event, facts)?.map(rules::is_highlight) else {
+            return Ok(None);
+        };
+        let mut unblocked = self.unblocked.borrow_mut();
+        if !(has_raised_count && unblocked.contains(&event.sender_number)) {
+            if !room.may_count(event)? {
+                return Ok(None);
+            }
+            unblocked.insert(event.sender_number);
+        }
+        Ok(Some(is_highlight))
     }
 
-    fn in_room(&self, room: &RoomView<'_>, event: &Event, facts: &mut RoomFacts) -> Result<Option<Value>, Fatal> {
+    fn in_room<'f>(
+        &self,
+        room: &RoomView<'_>,
+        event: &Event,
+        facts: &'f mut RoomFacts,
+    ) -> Result<Option<&'f Value>, Fatal> {
         let (me, point) = (self.state.me(), event.id.point);
         if is_member_event(event) || event.sender_number == me {
             return Ok(None);
         }
         if !facts.levels.valid.contains(&point) {
             facts.levels = StateAt::new(room.state_event(POWER_LEVELS, "", point)?, point);
+            facts.decisions.clear();
         }
         if facts.user != me || !facts.member.valid.contains(&point) {
             (facts.user, facts.member) = (me, StateAt::new(room.member_event(me, point)?, point));
+            facts.decisions.clear();
+            facts.plain_level = None;
         }
-        Ok(self.by_rules(event, facts, room.level_wants(event)?))
+        let level_wants = match facts.plain_level {
+            _ if !event.is_plain() => room.level_wants(event)?,
+            Some(known) => known,
+            None => *facts.plain_level.insert(room.level_wants(event)?),
+        };
+        Ok(self.by_rules(event, facts, level_wants))
     }
 
-    fn by_rules(&self, event: &Event, facts: &RoomFacts, level_wants: Option<bool>) -> Option<Value> {
+    fn by_rules<'f>(&self, event: &Event, facts: &'f mut RoomFacts, level_wants: Option<bool>) -> Option<&'f Value> {
         // The present list decides, because nobody can read what is hidden from them.
         if self.ignored.has(&event.sender) {
             return None;
@@ -103,10 +131,30 @@ impl<'a> Recipient<'a> {
                 .filter(|(rules, last)| (rules.valid_from()..=*last).contains(&rev));
             &former.insert(known.unwrap_or_else(|| (self.rules.at(rev), rev))).0
         };
-        let subject = Subject::new(&self.user_id, event, facts);
-        let actions = rules.actions(&subject, level_wants).cloned();
-        self.add_work(rules.bytes / BYTES_PER_EVENT + subject.comparisons() / COMPARISONS_PER_EVENT);
-        actions
+        let (content, mut comparisons) = (content_of(event), 0);
+        let setting = (rules.valid_from(), facts.members, level_wants);
+        let known = facts.decisions.iter().position(|it| {
+            it.setting == setting
+                && it.kind == event.kind
+                && it.state_key == event.state_key
+                && it.findings.hold_for(&event.sender, &content, &mut comparisons)
+        });
+        if known.is_none() {
+            let subject = Subject::new(&self.user_id, event, &content, facts);
+            let actions = rules.actions(&subject, level_wants).cloned();
+            comparisons += subject.comparisons();
+            let decision = Decision {
+                setting,
+                kind: event.kind.clone(),
+                state_key: event.state_key.clone(),
+                findings: subject.into_findings(),
+                actions,
+            };
+            facts.decisions.truncate(DECISIONS_MAX - 1);
+            facts.decisions.insert(0, decision);
+        }
+        self.add_work(rules.bytes / BYTES_PER_EVENT + comparisons / COMPARISONS_PER_EVENT);
+        facts.decisions[known.unwrap_or(0)].actions.as_ref()
     }
 
     pub(super) fn add_work(&self, events: usize) {
@@ -130,6 +178,20 @@ pub(crate) struct RoomFacts {
     /// The member event of `user`.
     pub(super) member: StateAt,
     user: UserId,
+    /// What the user's level in `/v1` says of all plain messages, once that has been read.
+    plain_level: Option<Option<bool>>,
+    /// The last decisions with these `levels` and this `member`, the newest first.
+    decisions: Vec<Decision>,
+}
+
+/// The actions for an event, and what they depend on.
+struct Decision {
+    /// Since when the rules held, the number of members, and what the user's level wanted.
+    setting: (Revision, u64, Option<bool>),
+    kind: String,
+    state_key: Option<String>,
+    findings: Findings,
+    actions: Option<Value>,
 }
 
 impl RoomFacts {

@@ -91,7 +91,8 @@ pub(crate) fn tweaks(actions: &Value) -> Map<String, Value> {
 }
 
 pub(crate) fn is_highlight(actions: &Value) -> bool {
-    tweaks(actions).get("highlight").is_some_and(|it| it == true)
+    let last = items(actions).iter().rfind(|action| action["set_tweak"] == "highlight");
+    last.is_some_and(|action| action.get("value").is_none_or(|it| it == true))
 }
 
 #[derive(Clone)]
@@ -167,14 +168,14 @@ impl PushRules {
             Some("m.room.message" | "m.room.encrypted")
         );
         let level_wants = level_wants.filter(|_| is_message);
-        let has_mentions = subject.event["content"].get("m.mentions").is_some();
+        let has_mentions = subject.property(r"content.m\.mentions").is_some();
         let matches = |kind: &str, rule: &Value| match kind {
             _ if self.field(rule, "enabled") != true => false,
             _ if has_mentions && TEXT_MENTIONS.iter().any(|id| rule["rule_id"] == *id) => false,
             "room" | "underride" if level_wants.is_some() => false,
             "content" => subject.matches("content.body", &rule["pattern"]),
             "room" => rule["rule_id"] == subject.event["room_id"],
-            "sender" => rule["rule_id"] == subject.event["sender"],
+            "sender" => rule["rule_id"] == subject.sender(),
             _ => items(&rule["conditions"]).iter().all(|it| subject.meets(it)),
         };
         let first = KINDS

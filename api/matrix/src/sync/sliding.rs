@@ -27,7 +27,7 @@ use super::{account_data, room as sections, typing};
 use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 use crate::events::{Ignored, PlainEvent};
-use crate::push::counts::{CountCache, Counter};
+use crate::push::counts::{CountCache, Counter, SCREEN_BACKLOG_MAX};
 use crate::size::Size;
 use crate::tokens::SyncToken;
 
@@ -240,7 +240,10 @@ impl Builder<'_> {
         ignored: &Ignored,
     ) -> Result<bool, Fatal> {
         let (state, wanted) = (self.state, &self.request.extensions);
-        let (counter, mut size) = (Counter::new(state, self.count_cache, true)?, Size::default());
+        let (mut counter, mut size) = (Counter::new(state, self.count_cache, true)?, Size::default());
+        if self.pos.is_none() {
+            counter = counter.hurried(SCREEN_BACKLOG_MAX);
+        }
         for (&room, selected) in &selection.rooms {
             if selected.is_known && !changed.contains(&room) && !typists.contains_key(&room) {
                 continue;

@@ -49,6 +49,20 @@ pub(super) fn part_count(row: &MessageRow, original: Option<&OriginalRow>) -> Re
     }
 }
 
+fn text_type(row: &MessageRow) -> &'static str {
+    let is_notice = row.kind == KIND_SYSTEM || row.kind == "call";
+    if is_notice { "m.notice" } else { "m.text" }
+}
+
+/// A cheaper [`native_contents`] for a message that has nothing but a text.
+pub(super) fn bare_content(row: &MessageRow, text: &str) -> Option<String> {
+    let is_bare = row.files.0.is_empty() && row.mentions.0.is_none() && row.thread.0.or(row.reply_to).is_none();
+    is_bare.then(|| {
+        let (body, kind) = (Value::from(text), text_type(row));
+        format!(r#"{{"body":{body},"m.mentions":{{}},"msgtype":"{kind}"}}"#)
+    })
+}
+
 /// Returns the content of each event of a native message: one for each file, the first with the text as its caption.
 pub(super) fn native_contents<V: View + ?Sized>(
     read: &Reader<'_, V>,
@@ -61,8 +75,7 @@ pub(super) fn native_contents<V: View + ?Sized>(
         contents.push(file_content(&file, &room_state::server_name(read)?));
     }
     if contents.is_empty() {
-        let is_notice = row.kind == KIND_SYSTEM || row.kind == "call";
-        contents.push(json!({ "msgtype": if is_notice { "m.notice" } else { "m.text" }, "body": text }));
+        contents.push(json!({ "msgtype": text_type(row), "body": text }));
     } else if !text.is_empty() {
         contents[0]["body"] = text.into();
     }

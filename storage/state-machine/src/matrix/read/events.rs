@@ -43,6 +43,8 @@ pub struct Event {
     /// The redaction, or the revision in which the event's message was redacted.
     pub(super) redacted_by: Option<Point>,
     pub(super) may_have_edits: bool,
+    /// The room's running count at a message that is in no thread, was not streamed and is not redacted.
+    pub(super) plain_count: Option<u64>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -75,6 +77,7 @@ impl Snapshot<'_> {
             previous: None,
             redacted_by: None,
             may_have_edits: false,
+            plain_count: None,
         })
     }
 
@@ -329,11 +332,13 @@ impl RoomView<'_> {
             return Ok(vec![event]);
         };
         event.may_have_edits = self.row.event_rev > row.head.created_rev;
+        event.plain_count = (streaming == Streaming::Never && row.thread.0.is_none()).then_some(row.count.0);
         let contents = match self.content().row(at::Original { room, seq })? {
             Some(OriginalRow::Event(sent)) => {
                 event.transaction_id = self.snapshot.own_transaction(row.sender, sent.transaction);
                 event.kind = sent.kind;
-                vec![sent.content]
+                event.content = sent.content;
+                return Ok(vec![event]);
             }
             original => {
                 event.may_have_edits = original.is_some();
@@ -343,15 +348,16 @@ impl RoomView<'_> {
                     Some(OriginalRow::Text(first)) => first,
                     _ => text,
                 };
+                if let Some(content) = messages::bare_content(&row, text) {
+                    event.content = content;
+                    return Ok(vec![event]);
+                }
                 messages::native_contents(read, room, &row, text)?
-                    .iter()
-                    .map(ToString::to_string)
-                    .collect()
             }
         };
-        let part = |(part, content)| Event {
+        let part = |(part, content): (usize, serde_json::Value)| Event {
             id: id_of(part),
-            content,
+            content: content.to_string(),
             may_have_edits: event.may_have_edits && part == 0,
             ..event.clone()
         };

@@ -16,7 +16,36 @@ use crate::matrix::timeline::related_key;
 /// An event that is more relations away from a thread than this is in no thread.
 const RELATIONS_MAX: usize = 4;
 
+impl Event {
+    /// Returns whether this is a message that is in no thread, was not streamed and is not redacted.
+    #[doc(hidden)]
+    pub fn is_plain(&self) -> bool {
+        self.plain_count.is_some()
+    }
+}
+
 impl RoomView<'_> {
+    /// Returns whether the event before a plain message shows, without a read, that it is no import or system message.
+    #[doc(hidden)]
+    pub fn has_raised_count(&self, event: &Event, before: &Event) -> bool {
+        let point = event.id.point;
+        point.is_first_part()
+            && before.id.point.seq().map(|seq| Seq(seq.0 + 1)) == point.seq()
+            && before
+                .plain_count
+                .is_some_and(|count| Some(count.max(self.tail.removed_count.0)) < event.plain_count)
+    }
+
+    /// Returns the point of the message that is this far before the last.
+    #[doc(hidden)]
+    pub fn message_before_last(&self, distance: u64) -> Result<Option<Point>, Fatal> {
+        messages::point_of(
+            &self.snapshot.read,
+            self.id,
+            Seq(self.tail.last_seq.0.saturating_sub(distance)),
+        )
+    }
+
     fn own_receipts(&self) -> Result<Vec<Receipt>, Fatal> {
         let (room, user) = (self.id, self.snapshot.who.id);
         Ok(self
@@ -156,7 +185,7 @@ impl RoomView<'_> {
     pub fn announced_by(&self, event: Event) -> Result<Option<Event>, Fatal> {
         let (room, point) = (self.id, event.id.point);
         let target = match point.seq() {
-            _ if event.kind != MESSAGE => None,
+            _ if event.is_plain() || event.kind != MESSAGE => None,
             Some(_) => Some(point),
             None => relation_of(&event)
                 .filter(|(kind, _)| kind == "m.replace")
