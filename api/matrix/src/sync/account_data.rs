@@ -27,10 +27,15 @@ pub(crate) fn item(state: &Snapshot<'_>, server_name: &str, room: RoomId, kind: 
     }
 }
 
-/// Returns the ids of the caller's direct rooms with each user.
-pub(super) fn direct_chats(state: &Snapshot<'_>, server_name: &str) -> Result<Map<String, Value>, Fatal> {
+/// Returns `m.direct` without the native direct rooms.
+pub(super) fn stored_direct_chats(state: &Snapshot<'_>) -> Result<Map<String, Value>, Fatal> {
     let stored = state.account_data_item(PutAccountData::GLOBAL, DIRECT)?;
-    let mut direct: Map<String, Value> = stored.and_then(|it| serde_json::from_str(&it).ok()).unwrap_or_default();
+    Ok(stored.and_then(|it| serde_json::from_str(&it).ok()).unwrap_or_default())
+}
+
+/// Returns the ids of the caller's direct rooms with each user.
+fn direct_chats(state: &Snapshot<'_>, server_name: &str) -> Result<Map<String, Value>, Fatal> {
+    let mut direct = stored_direct_chats(state)?;
     for (room, user_id) in state.native_direct_rooms()? {
         let id = Value::from(ids::room_id(room, server_name));
         let listed = direct.entry(user_id).or_insert(Value::Null);

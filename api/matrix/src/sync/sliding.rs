@@ -259,7 +259,7 @@ impl Builder<'_> {
                 id: &id,
                 selected,
                 live_since: self.pos.map(|pos| pos.token.revision),
-                is_direct: selection.direct.contains(&id),
+                is_direct: selection.direct.contains(&id) || state.is_native_direct(room)?,
                 events_max: size.events_max(self.events_max),
             };
             let own = state.membership(room)?.filter(|own| own.is_waiting());

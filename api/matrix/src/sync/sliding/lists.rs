@@ -1,6 +1,5 @@
 //! Selects the rooms of a sliding sync, and finds out which of them the client has.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use quorate_state_machine::matrix::{ListedRoom, Membership, Point, RoomFacts, Snapshot, ids};
@@ -19,7 +18,7 @@ pub(super) struct Selection<'a> {
     pub(super) rooms: BTreeMap<RoomId, Selected<'a>>,
     /// The number of rooms in each list.
     pub(super) counts: BTreeMap<String, usize>,
-    /// The ids of the direct chats.
+    /// The ids of the direct chats that clients have marked.
     pub(super) direct: BTreeSet<String>,
     pub(super) watermarks: BTreeMap<u32, Watermark>,
     pub(super) subscriptions: BTreeSet<u32>,
@@ -46,7 +45,7 @@ impl<'a> Selection<'a> {
         if !request.wants_rooms() {
             return Ok(selection);
         }
-        let direct = account_data::direct_chats(state, server_name)?;
+        let direct = account_data::stored_direct_chats(state)?;
         let listed = direct.values().filter_map(|rooms| rooms.as_array()).flatten();
         selection.direct = listed.filter_map(|id| Some(id.as_str()?.to_owned())).collect();
         let since = pos.map(|pos| pos.token.revision);
@@ -64,7 +63,7 @@ impl<'a> Selection<'a> {
             let direct = direct.into_iter().flatten();
             let direct: BTreeSet<RoomId> = direct.filter_map(|id| ids::parse_room_id(id, server_name)).collect();
             let passes = |listed: Option<ListedRoom>, facts: RoomFacts| -> Result<bool, Fatal> {
-                let is_direct = listed.is_some_and(|it| direct.contains(&it.room));
+                let is_direct = facts.is_direct || listed.is_some_and(|it| direct.contains(&it.room));
                 let shown = listed.map_or(Ok(Some(Membership::Join)), |it| shown_as(state, it, ignored))?;
                 Ok(shown.is_some_and(|own| filters.is_none_or(|it| it.accept(facts, own, is_direct))))
             };
@@ -80,6 +79,14 @@ impl<'a> Selection<'a> {
                 let is_known = match before {
                     // Its new events may have made the room pass the filter.
                     Some((_, since)) if listed.rev > since && filters.is_some_and(|it| it.is_encrypted.is_some()) => {
+                        false
+                    }
+                    // A native room is no direct chat while its other member is deleted.
+                    Some((_, since))
+                        if listed.rev > since
+                            && filters.is_some_and(|it| it.is_dm.is_some())
+                            && may_have_other_peer(state, listed.room, since)? =>
+                    {
                         false
                     }
                     Some((watermark, since)) => {
@@ -102,7 +109,7 @@ impl<'a> Selection<'a> {
                 subscribed.push((listed, id, settings));
             }
         }
-        subscribed.sort_unstable_by_key(|(listed, ..)| Reverse(*listed));
+        subscribed.sort_unstable_by_key(|(listed, ..)| listed.order());
         for (listed, id, settings) in subscribed.into_iter().take(SUBSCRIPTIONS_MAX) {
             let key = hash(&(id, settings));
             let is_known = match pos {
@@ -131,10 +138,17 @@ impl<'a> Selection<'a> {
     }
 }
 
+fn may_have_other_peer(state: &Snapshot<'_>, room: RoomId, since: Revision) -> Result<bool, Fatal> {
+    Ok(state.membership(room)?.is_some_and(|own| own.is_direct)
+        && state
+            .find_room(room)?
+            .is_some_and(|room| room.has_state_from(Point::after(since))))
+}
+
 /// Returns the user's membership, or `None` for an invitation from an ignored user.
 fn shown_as(state: &Snapshot<'_>, listed: ListedRoom, ignored: &Ignored) -> Result<Option<Membership>, Fatal> {
-    if listed.is_joined {
-        return Ok(Some(Membership::Join));
+    if listed.is_joined || ignored.ids().is_empty() {
+        return Ok(Some(listed.membership));
     }
     let Some(own) = state.membership(listed.room)? else {
         return Ok(None);

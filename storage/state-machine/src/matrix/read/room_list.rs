@@ -19,23 +19,34 @@ use crate::access::history::{MatrixMemberRow, Membership};
 use crate::access::room_state::state_content;
 use crate::engine::journal;
 use crate::engine::prelude::*;
+use crate::entity::RoomKind;
 
 /// If the index is further behind for each of the caller's rooms, it is cheaper to read the rooms than the journal.
 const REVISIONS_PER_ROOM_MAX: u64 = 16;
 
 /// A room in the caller's list.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListedRoom {
     /// A revision that is not before the last event that the caller sees, and that does not decrease.
     pub rev: Revision,
     pub room: RoomId,
     pub is_joined: bool,
+    pub membership: Membership,
+}
+
+impl ListedRoom {
+    /// Sorts the most recently changed room first.
+    pub fn order(&self) -> Reverse<(Revision, RoomId)> {
+        Reverse((self.rev, self.room))
+    }
 }
 
 /// What filters need to know of a room. An invitation shows it too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RoomFacts {
     pub is_encrypted: bool,
+    /// Whether this is a native direct room with both its members.
+    pub is_direct: bool,
     type_hash: u64,
 }
 
@@ -83,24 +94,31 @@ impl Snapshot<'_> {
         special: &BTreeSet<RoomId>,
         passes: &Filter<'_>,
     ) -> Result<(Vec<ListedRoom>, usize), Fatal> {
-        let indexed = self.ask_index(|tables, account, mut unknown| {
-            unknown.extend(special.iter().chain(&account.pending));
-            let (rooms, count) = tables.newest(account, limit, &unknown, passes)?;
-            Ok((rooms, count, unknown))
+        let indexed = self.ask_index(|tables, account, changed| {
+            let mut apart = special | &changed;
+            apart.extend(account.pending.keys());
+            let known = apart
+                .difference(&changed)
+                .filter_map(|room| tables.listing(account, *room));
+            let known: Vec<_> = known.collect();
+            Ok((tables.newest(account, limit, &apart, passes)?, known, changed))
         })?;
-        let (mut rooms, mut count, rows) = match indexed {
-            Some((rooms, count, unknown)) => (rooms, count, self.member_rows_of(unknown)?),
-            None => (Vec::new(), 0, self.member_rows()?),
+        let ((mut rooms, mut count), mut others, rows) = match indexed {
+            Some((newest, known, changed)) => (newest, known, self.member_rows_of(changed)?),
+            None => ((Vec::new(), 0), Vec::new(), self.member_rows()?),
         };
         for (room, own) in rows {
-            if let Some(listed) = self.listing(room, &own)?
-                && passes(Some(listed), self.room_facts(room)?)?
-            {
+            if let Some(listed) = self.listing(room, &own)? {
+                others.push((listed, self.room_facts(room)?));
+            }
+        }
+        for (listed, facts) in others {
+            if passes(Some(listed), facts)? {
                 rooms.push(listed);
                 count += 1;
             }
         }
-        rooms.sort_unstable_by_key(|room| Reverse(*room));
+        rooms.sort_unstable_by_key(ListedRoom::order);
         rooms.truncate(limit);
         Ok((rooms, count))
     }
@@ -136,15 +154,12 @@ impl Snapshot<'_> {
 
     /// Returns the caller's native direct rooms, also the former ones.
     pub(super) fn direct_room_ids(&self) -> Result<Vec<RoomId>, Fatal> {
-        let rows = match self.ask_index(|_, account, changed| Ok(&account.direct | &changed))? {
-            Some(rooms) => self.member_rows_of(rooms)?,
-            None => self.member_rows()?,
+        let (mut rooms, rows) = match self.ask_index(|_, account, changed| Ok((&account.direct - &changed, changed)))? {
+            Some((known, changed)) => (known, self.member_rows_of(changed)?),
+            None => (BTreeSet::new(), self.member_rows()?),
         };
-        Ok(rows
-            .into_iter()
-            .filter(|(_, row)| row.is_direct)
-            .map(|(room, _)| room)
-            .collect())
+        rooms.extend(rows.into_iter().filter(|(_, row)| row.is_direct).map(|(room, _)| room));
+        Ok(rooms.into_iter().collect())
     }
 
     /// Returns whether the index has the caller.
@@ -169,7 +184,7 @@ impl Snapshot<'_> {
             return Ok(None);
         };
         let subjects = entries.into_iter().flat_map(|entry| entry.touched).filter_map(subject);
-        let own = subjects.filter(|(room, user)| *user == Some(self.who.id) || account.joined.contains(room));
+        let own = subjects.filter(|(room, user)| *user == Some(self.who.id) || account.has(*room));
         ask(&tables, account, own.map(|(room, _)| room).collect()).map(Some)
     }
 
@@ -199,6 +214,7 @@ impl Snapshot<'_> {
             rev: if is_joined { last } else { own.event.rev },
             room,
             is_joined,
+            membership: own.membership,
         }))
     }
 
@@ -211,11 +227,19 @@ impl Snapshot<'_> {
         })
     }
 
+    /// See [`RoomFacts::is_direct`]. The room must be in the caller's list.
+    #[doc(hidden)]
+    pub fn is_native_direct(&self, room: RoomId) -> Result<bool, Fatal> {
+        let row = self.read.row(at::Room { room })?;
+        Ok(row.is_some_and(|row| row.kind == RoomKind::Direct) && self.read.tail(room)?.members > 1)
+    }
+
     fn room_facts(&self, room: RoomId) -> Result<RoomFacts, Fatal> {
         let create = state_content(&self.read, room, CREATE)?;
         let encryption = state_content(&self.read, room, ENCRYPTION)?;
         Ok(RoomFacts {
             is_encrypted: encryption["algorithm"].as_str().is_some_and(|name| !name.is_empty()),
+            is_direct: self.is_native_direct(room)?,
             type_hash: hash(create["type"].as_str().filter(|kind| !kind.is_empty())),
         })
     }

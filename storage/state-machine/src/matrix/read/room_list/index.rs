@@ -48,7 +48,7 @@ pub(super) struct Tables {
     pub(super) accounts: BTreeMap<UserId, Account>,
     /// The users who did not fit.
     pub(super) dropped: BTreeSet<UserId>,
-    /// The joined rooms of the accounts.
+    /// The listed rooms of the accounts.
     pub(super) rooms: BTreeMap<RoomId, Room>,
     order: BTreeSet<(Revision, RoomId)>,
     memberships: usize,
@@ -57,8 +57,8 @@ pub(super) struct Tables {
 #[derive(Default)]
 pub(super) struct Account {
     pub(super) joined: BTreeSet<RoomId>,
-    /// The other rooms of the list, such as invitations.
-    pub(super) pending: BTreeSet<RoomId>,
+    /// The other rooms of the list, such as invitations, each with the revision of its member event.
+    pub(super) pending: BTreeMap<RoomId, (Revision, Membership)>,
     pub(super) direct: BTreeSet<RoomId>,
     /// The numbers of the joined rooms that are not deleted.
     counts: BTreeMap<RoomFacts, usize>,
@@ -73,6 +73,10 @@ pub(super) struct Room {
 impl Account {
     pub(super) fn size(&self) -> usize {
         self.joined.len() + self.pending.len() + self.direct.len()
+    }
+
+    pub(super) fn has(&self, room: RoomId) -> bool {
+        self.joined.contains(&room) || self.pending.contains_key(&room)
     }
 
     fn recount(&mut self, before: RoomState, after: RoomState) {
@@ -91,6 +95,25 @@ impl Tables {
         self.rooms.get(&room)?.state
     }
 
+    /// Returns `None` if the account's list does not have the room.
+    pub(super) fn listing(&self, account: &Account, room: RoomId) -> Option<(ListedRoom, RoomFacts)> {
+        let ((last, facts), is_joined) = (self.state(room)?, account.joined.contains(&room));
+        let (rev, membership) = if is_joined {
+            (last, Membership::Join)
+        } else {
+            *account.pending.get(&room)?
+        };
+        Some((
+            ListedRoom {
+                rev,
+                room,
+                is_joined,
+                membership,
+            },
+            facts,
+        ))
+    }
+
     /// Returns the newest `limit` joined rooms that pass the filter, in any order, and the number of all that do.
     pub(super) fn newest(
         &self,
@@ -107,12 +130,8 @@ impl Tables {
             }
         }
         let listed = |&room: &RoomId| {
-            let (rev, facts) = self.state(room)?;
-            wanted.contains(&facts).then_some(ListedRoom {
-                rev,
-                room,
-                is_joined: true,
-            })
+            let (listed, facts) = self.listing(account, room)?;
+            wanted.contains(&facts).then_some(listed)
         };
         count -= except.intersection(&account.joined).filter_map(listed).count();
         let limit = limit.min(count);
@@ -122,13 +141,13 @@ impl Tables {
         let mut rooms: Vec<ListedRoom> = own.filter_map(listed).take(limit).collect();
         if rooms.len() < limit {
             rooms = account.joined.difference(except).filter_map(listed).collect();
-            rooms.select_nth_unstable_by(limit - 1, |a, b| b.cmp(a));
+            rooms.select_nth_unstable_by_key(limit - 1, ListedRoom::order);
             rooms.truncate(limit);
         }
         Ok((rooms, count))
     }
 
-    /// Does nothing unless an account has joined the room.
+    /// Does nothing unless an account lists the room.
     pub(super) fn set_room(&mut self, id: RoomId, after: RoomState) {
         let Some(room) = self.rooms.get_mut(&id) else { return };
         let before = std::mem::replace(&mut room.state, after);
@@ -138,7 +157,7 @@ impl Tables {
         self.order.extend(after.map(|(rev, _)| (rev, id)));
         if before.map(|(_, facts)| facts) != after.map(|(_, facts)| facts) {
             for user in &room.members {
-                if let Some(account) = self.accounts.get_mut(user) {
+                if let Some(account) = self.accounts.get_mut(user).filter(|it| it.joined.contains(&id)) {
                     account.recount(before, after);
                 }
             }
@@ -153,16 +172,19 @@ impl Tables {
         let set = |rooms: &mut BTreeSet<RoomId>, has: bool| if has { rooms.insert(id) } else { rooms.remove(&id) };
         let is_joined = row.is_some_and(|row| row.membership == Membership::Join);
         self.memberships -= account.size();
-        set(&mut account.pending, !is_joined && row.as_ref().is_some_and(is_listed));
+        let pending = row.filter(|row| !is_joined && is_listed(row));
+        account.pending.remove(&id);
+        account
+            .pending
+            .extend(pending.map(|row| (id, (row.event.rev, row.membership))));
         set(&mut account.direct, row.is_some_and(|row| row.is_direct));
         let has_changed = set(&mut account.joined, is_joined);
         self.memberships += account.size();
-        if has_changed && is_joined {
-            let room = self.rooms.entry(id).or_default();
-            room.members.insert(user);
-            account.recount(None, room.state);
-        } else if has_changed {
-            account.recount(self.rooms.get(&id).and_then(|room| room.state), None);
+        let state = self.rooms.get(&id).and_then(|room| room.state).filter(|_| has_changed);
+        account.recount(state.filter(|_| !is_joined), state.filter(|_| is_joined));
+        if account.has(id) {
+            self.rooms.entry(id).or_default().members.insert(user);
+        } else {
             self.leave(user, id);
         }
         if self.rooms.len() > ROOMS_MAX || self.memberships > MEMBERSHIPS_MAX {
@@ -174,7 +196,11 @@ impl Tables {
     pub(super) fn remove_account(&mut self, user: UserId) {
         let account = self.accounts.remove(&user).unwrap_or_default();
         self.memberships -= account.size();
-        account.joined.into_iter().for_each(|room| self.leave(user, room));
+        account
+            .joined
+            .into_iter()
+            .chain(account.pending.into_keys())
+            .for_each(|room| self.leave(user, room));
     }
 
     fn leave(&mut self, user: UserId, id: RoomId) {

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::index::{RoomIndex, RoomState, Tables};
-use super::{Snapshot, subject};
-use crate::access::history::{MatrixMemberRow, Membership};
+use super::{Snapshot, is_listed, subject};
+use crate::access::history::MatrixMemberRow;
 use crate::engine::journal;
 use crate::engine::prelude::*;
 use crate::lists::refusals::matrix::MatrixRefusal;
@@ -81,7 +81,7 @@ impl Update {
         }
         // A known room is set again, because its last member may leave before this one joins.
         for &(_, room, row) in &update.members {
-            if row.is_none_or(|row| row.membership != Membership::Join) || update.rooms.contains_key(&room) {
+            if row.is_none_or(|row| !is_listed(&row)) || update.rooms.contains_key(&room) {
                 continue;
             }
             let now = match tables.rooms.get(&room) {
