@@ -118,6 +118,13 @@ pub(super) fn build(
     };
     rooms.extend(query.changes.typists.keys());
     let has_global_data = rooms.remove(&PutAccountData::GLOBAL);
+    let has_new_ignored = has_global_data && !is_complete && state.has_new_ignored_users(since)?;
+    if has_new_ignored {
+        if !is_long {
+            return Ok(None);
+        }
+        rooms.extend(state.joined_rooms()?);
+    }
     let (ignored, counter) = (Ignored::read(state)?, Counter::new(state, query.count_cache, is_long)?);
     let (mut has_new_direct_room, mut size) = (false, Size::default());
     for room in rooms {
@@ -132,6 +139,7 @@ pub(super) fn build(
             state,
             query,
             ignored: &ignored,
+            has_new_ignored,
             room,
             id: &id,
             own,

@@ -55,6 +55,7 @@ pub(super) struct RoomReader<'a> {
     pub(super) state: &'a Snapshot<'a>,
     pub(super) query: &'a Query<'a>,
     pub(super) ignored: &'a Ignored,
+    pub(super) has_new_ignored: bool,
     pub(super) counter: &'a Counter<'a>,
     pub(super) room: RoomId,
     pub(super) id: &'a str,
@@ -93,7 +94,7 @@ impl RoomReader<'_> {
             ..
         } = &section;
         let count = timeline.events.len() + state.events.len() + account_data.events.len() + ephemeral.events.len();
-        if count == 0 && !timeline.limited && !is_complete {
+        if count == 0 && !timeline.limited && !is_complete && !self.may_have_new_counts(&room)? {
             return Ok(None);
         }
         section.counts.insert("summary", summary);
@@ -108,6 +109,17 @@ impl RoomReader<'_> {
             }
         }
         Ok(Some(section))
+    }
+
+    fn may_have_new_counts(&self, room: &RoomView<'_>) -> Result<bool, Fatal> {
+        if self.has_new_ignored {
+            let read = room.all_read_through()?.max(self.own.member_since.unwrap_or_default());
+            let unread = read.next()..self.query.start();
+            if !unread.is_empty() && !room.events(unread, true, 1, &|_| true)?.events.is_empty() {
+                return Ok(true);
+            }
+        }
+        room.may_have_new_counts(self.since())
     }
 
     /// Returns a room that the user has left. It ends with the user's member event, even if they may read nothing else.

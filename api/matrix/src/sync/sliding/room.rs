@@ -90,6 +90,7 @@ impl RoomReader<'_> {
             .since()
             .filter(|_| page.events.is_empty() && page.next.is_none() && !has_new_state)
             && room.receipts(since)?.iter().all(|(user_id, _)| *user_id != own_id)
+            && !room.may_have_new_counts(since)?
         {
             return Ok(None);
         }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Snapshot;
+use super::{RoomView, Snapshot};
 use crate::engine::journal;
 use crate::engine::prelude::*;
 use crate::ids::Position;
@@ -13,6 +13,8 @@ use crate::matrix::rows::AccountDataRow;
 
 /// The number of revisions that one query reads from the journal.
 const REVISIONS_MAX: usize = 500;
+/// After more revisions than this, it is cheaper to send a room's counts than to find out whether they have changed.
+const RECOUNT_REVISIONS_MAX: u64 = 100;
 
 /// A change that a sync may have to show.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -106,7 +108,35 @@ impl Hint {
     }
 }
 
+impl RoomView<'_> {
+    /// Returns whether the caller's counts may have changed without an event or a receipt, as by muting in `/v1`.
+    #[doc(hidden)]
+    pub fn may_have_new_counts(&self, since: Revision) -> Result<bool, Fatal> {
+        let Snapshot {
+            read, who, position, ..
+        } = self.snapshot;
+        let revisions = self.tail.feed_rev.0.0.saturating_sub(since.0);
+        if !(1..=RECOUNT_REVISIONS_MAX).contains(&revisions) {
+            return Ok(revisions > 0);
+        }
+        let after = Position {
+            revision: since,
+            ..*position
+        };
+        let is_own = |it: Touched| matches!(it, Touched::Receipt { room, user } if room == self.id && user == who.id);
+        let entries = journal::after(read.view, read.space, after, revisions as usize)?;
+        Ok(entries.is_none_or(|entries| entries.into_iter().flat_map(|entry| entry.touched).any(is_own)))
+    }
+}
+
 impl Snapshot<'_> {
+    /// Returns whether the caller's list of ignored users has changed after `since`.
+    #[doc(hidden)]
+    pub fn has_new_ignored_users(&self, since: Revision) -> Result<bool, Fatal> {
+        let list = self.read.row(crate::matrix::ignoring::key(self.who.id))?;
+        Ok(list.is_some_and(|list| list.rev > since))
+    }
+
     /// Returns the rooms that may have changed for the caller after `since`.
     pub fn changed_rooms(&self, since: Revision, hint: Option<&Hint>) -> Result<BTreeSet<RoomId>, Fatal> {
         let (read, me) = (&self.read, self.who.id);
