@@ -9,7 +9,7 @@ use quorate_service::push::{PushError, query_at_least};
 use quorate_service::replica::{Level, RaftState};
 use quorate_state_machine::Revision;
 use quorate_state_machine::engine::rejection::Stop;
-use quorate_state_machine::matrix::{GetMatrix, ListAppServices, ReadMatrix, Snapshot};
+use quorate_state_machine::matrix::{GetMatrix, ListAppServices, ReadMatrix, RoomIndex, Snapshot};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::app::App;
@@ -29,6 +29,7 @@ pub(crate) struct Leader {
     pub(crate) server_name: String,
     pub(crate) counts: Arc<CountCache>,
     pub(crate) badges: Badges,
+    room_index: Arc<RoomIndex>,
 }
 
 impl Leader {
@@ -38,7 +39,8 @@ impl Leader {
         level: Level,
         read: impl Fn(&Snapshot<'_>) -> Result<T, Stop> + Send,
     ) -> Result<T, PushError> {
-        query_at_least(&self.service.replica, ReadMatrix::new(true, read), level, None).await
+        let question = ReadMatrix::new(true, read).with_index(Arc::clone(&self.room_index));
+        query_at_least(&self.service.replica, question, level, None).await
     }
 }
 
@@ -84,6 +86,7 @@ impl Tasks {
                 let service = Arc::clone(&app.service);
                 Arc::new(Leader {
                     counts: Arc::clone(&app.counts),
+                    room_index: Arc::clone(&app.room_index),
                     badges: Badges::new(replica.status().position.revision),
                     service,
                     server_name,

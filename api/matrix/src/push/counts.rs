@@ -85,7 +85,7 @@ impl<'a> Counter<'a> {
     /// Counts the unread rooms and the invitations.
     pub(super) fn badge(&self, server_name: &str) -> Result<u64, Fatal> {
         let (state, mut badge) = (self.user.state, 0);
-        for (_, id) in state.rooms_by_recency()?.into_iter().take(BADGE_ROOMS_MAX) {
+        for id in state.recent_rooms(BADGE_ROOMS_MAX)? {
             if let Some(own) = state.membership(id)?.filter(|own| own.membership == Membership::Invite) {
                 badge += u64::from(!self.user.ignored.has(&state.own_member_event(id, &own)?.sender));
             } else if let Some(room) = state.find_room(id)? {

@@ -94,7 +94,7 @@ pub(super) async fn notifications(call: &Call<'_>) -> Reply {
     let read = call.read(true, |state| {
         let (recipient, mut found) = (Recipient::new(state)?, Vec::new());
         let is_wanted = |actions: &Value| !only_highlights || rules::is_highlight(actions);
-        for (_, id) in state.rooms_by_recency()?.into_iter().take(SEARCHED_ROOMS_MAX) {
+        for id in state.recent_rooms(SEARCHED_ROOMS_MAX)? {
             let room_id = call.room_id(id);
             let mut add = |point: Point, actions: Value, read: bool, ts: u64, event: ClientEvent| {
                 let (room_id, profile_tag) = (room_id.clone(), "");

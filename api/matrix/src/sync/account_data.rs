@@ -34,7 +34,7 @@ pub(super) fn stored_direct_chats(state: &Snapshot<'_>) -> Result<Map<String, Va
 }
 
 /// Returns the ids of the caller's direct rooms with each user.
-fn direct_chats(state: &Snapshot<'_>, server_name: &str) -> Result<Map<String, Value>, Fatal> {
+pub(super) fn direct_chats(state: &Snapshot<'_>, server_name: &str) -> Result<Map<String, Value>, Fatal> {
     let mut direct = stored_direct_chats(state)?;
     for (room, user_id) in state.native_direct_rooms()? {
         let id = Value::from(ids::room_id(room, server_name));

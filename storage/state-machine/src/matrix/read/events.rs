@@ -227,17 +227,28 @@ impl RoomView<'_> {
         Ok(items)
     }
 
+    /// The point of a message needs no search.
+    fn first_seq_from(&self, point: Point) -> Result<Seq, Fatal> {
+        let (read, tail) = (&self.snapshot.read, &self.tail);
+        if let Some(seq) = point.seq().filter(|seq| (tail.first_seq..=tail.last_seq).contains(seq))
+            && messages::point_of(read, self.id, seq)?.is_some_and(|own| own.rev == point.rev)
+        {
+            return Ok(seq);
+        }
+        visibility::first_seq_from(read, self.id, tail, point)
+    }
+
     fn messages_of_stay(
         &self,
         range: Range<Point>,
         backwards: bool,
         limit: usize,
     ) -> Result<Vec<(Point, Option<Stored>)>, Fatal> {
-        let (read, content, room, mut rows) = (&self.snapshot.read, self.content(), self.id, Vec::new());
-        let first = visibility::first_seq_from(read, room, &self.tail, range.start)?;
+        let (content, room, mut rows) = (self.content(), self.id, Vec::new());
+        let first = self.first_seq_from(range.start)?;
         if first <= self.tail.last_seq {
             // The range may end among the parts of a message. Otherwise the last row is not in it.
-            let end = Seq(visibility::first_seq_from(read, room, &self.tail, range.end)?.0 + 1);
+            let end = Seq(self.first_seq_from(range.end)?.0 + 1);
             let [from, to] = [first, end].map(|seq| at::Message { room, seq });
             for (key, row) in content.rows(from..to, backwards, limit + 1)? {
                 let point = Point::of_message(row.head.created_rev, key.seq, 0);

@@ -123,6 +123,21 @@ impl Snapshot<'_> {
         Ok((rooms, count))
     }
 
+    /// Returns the first `limit` rooms of the caller's list.
+    #[doc(hidden)]
+    pub fn recent_rooms(&self, limit: usize) -> Result<Vec<RoomId>, Fatal> {
+        if !self.has_many_rooms() {
+            return Ok(self
+                .rooms_by_recency()?
+                .into_iter()
+                .take(limit)
+                .map(|it| it.1)
+                .collect());
+        }
+        let (rooms, _) = self.list_rooms(limit, &BTreeSet::new(), &|_, _| Ok(true))?;
+        Ok(rooms.into_iter().map(|listed| listed.room).collect())
+    }
+
     /// Returns `None` if the caller's list does not have the room.
     #[doc(hidden)]
     pub fn listed_room(&self, room: RoomId) -> Result<Option<ListedRoom>, Fatal> {
