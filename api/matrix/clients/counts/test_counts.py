@@ -81,6 +81,34 @@ def test_what_a_native_send_has_read_stays_read_after_a_matrix_send(ada, bob, ro
     assert counts(bob, room) == {"main": (1, 0)}
 
 
+def test_a_native_receipt_clears_what_a_matrix_reply_has_left_unread(ada, bob, room):
+    ada.say(room, "Tea?")
+    send(bob, room, text("Yes"))
+    assert counts(bob, room) == {"main": (1, 0)}
+    ok(bob.request("PUT", f"{room.v1}/receipts", {"read": bob.get(room.v1)["last_seq"]}))
+    assert counts(bob, room) == {"main": (0, 0)}
+
+
+@pytest.mark.parametrize("way", ["muting", "ignoring"])
+def test_the_next_sync_has_a_count_that_fell_without_an_event(ada, bob, room, way):
+    ada.say(room, "Tea?")
+    since = bob.get(f"{CLIENT}/sync")["next_batch"]
+    if way == "muting":
+        ok(bob.request("PUT", f"{room.v1}/settings", {"muted": True}))
+    else:
+        path = f"{CLIENT}/user/{bob.id}/account_data/m.ignored_user_list"
+        ok(bob.request("PUT", path, {"ignored_users": {ada.id: {}}}))
+    joined = bob.get(f"{CLIENT}/sync", since=since)["rooms"]["join"]
+    assert joined[room.id]["unread_notifications"]["notification_count"] == 0
+
+
+def test_similar_events_each_count_by_their_own_content(ada, bob, room):
+    mention = {"m.mentions": {"user_ids": [bob.id]}}
+    for more in [{}, {"body": f"Tea, {bob.name}?"}, {"msgtype": "m.notice"}, mention, {}]:
+        send(ada, room, {"msgtype": "m.text", "body": "Tea?"} | more)
+    assert counts(bob, room) == {"main": (4, 2)}
+
+
 def test_a_receipt_without_a_thread_clears_the_native_threads_too(ada, bob, room):
     replies = [ada.say(room, "Yes", bob.say(room, "Tea?")) for _ in range(3)]
     ok(bob.matrix.mark_read(replies[1]))

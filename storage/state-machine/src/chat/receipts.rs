@@ -13,7 +13,7 @@ use crate::chat::uncounted::Uncounted;
 use crate::chat::{mentions, threads};
 use crate::engine::prelude::*;
 use crate::engine::rows::RecentSender;
-use crate::engine::version::RECEIPTS;
+use crate::engine::version::{MATRIX_ROOMS, RECEIPTS};
 use crate::entity::RoomKind;
 use crate::limits::RECEIPT_ROOMS_MAX;
 use crate::names;
@@ -330,6 +330,10 @@ fn put<V: View>(context: &mut Context<'_, V>, receipt: Receipt, where_possible: 
     let now = ReadState::of(&tail, &member);
     let (to, delivered) = (receipt.read.unwrap_or_default(), receipt.delivered.unwrap_or_default());
     let reads_edits = member.has_edit_mentions.0 && to >= now.read;
+    // A send through Matrix moves the position, but only a receipt clears the counts of a Matrix room.
+    if found.is_matrix.0 && context.version >= MATRIX_ROOMS && !reads_edits && (Seq(1)..=now.read).contains(&to) {
+        context.announce(Change::Read(room, None, to))?;
+    }
     if reads_edits {
         member.has_edit_mentions = Since(false);
         context.delete_if_any(&KeyGroup::of::<at::EditMention>((room, member.user)))?;

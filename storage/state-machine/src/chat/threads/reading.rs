@@ -8,7 +8,7 @@ use crate::access::stays::History;
 use crate::chat::mentions::{self, MessageLocation};
 use crate::chat::receipts::ReadState;
 use crate::engine::prelude::*;
-use crate::engine::version::{RECEIPTS, STAYS};
+use crate::engine::version::{MATRIX_ROOMS, RECEIPTS, STAYS};
 use crate::names;
 
 /// Each time a member reads a thread, this many of the member's oldest receipts and followed threads are checked. Those
@@ -188,6 +188,9 @@ impl Rules for ReadThread {
             tail.feed_rev.0 = context.rev;
             context.put(at::RoomTail { room }, &tail);
             context.touch(Touched::Receipt { room, user });
+        }
+        // A reply through Matrix moves the position, but only a receipt clears the counts of a Matrix room.
+        if read.further || read.cleared_mentions || (found.is_matrix.0 && context.version >= MATRIX_ROOMS) {
             context.announce(Change::Read(room, Some(thread), receipt.seq))?;
         }
         Ok(Applied::new(Changed))
