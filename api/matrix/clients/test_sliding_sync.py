@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from people import APIS, CLIENT, ok
+from people import APIS, CLIENT, SERVER, ok
 
 from support import URLS, WAIT_S, long, unique, until
 
@@ -240,6 +240,13 @@ def test_filters_select_the_rooms_of_a_list(ada, bob):
     ok(ada.matrix.set_state(encrypted, "m.room.encryption", {"algorithm": "m.megolm.v1.aes-sha2"}))
     for room_id, connection in connections.items():
         assert {key: entry["initial"] for key, entry in connection.sync()["rooms"].items()} == {room_id: True}
+
+
+def test_a_native_room_is_a_direct_chat_unless_it_holds_notes(ada, bob):
+    chat, notes = (f"!{ok(ada.request('PUT', f'/v1/direct/{user.name}'))['id']}:{SERVER}" for user in (bob, ada))
+    for room_id, is_dm in [(chat, True), (notes, False)]:
+        rooms = Connection(ada, lists={"some": window(9, filters={"is_dm": is_dm})}).sync()["rooms"]
+        assert {key: entry["is_dm"] for key, entry in rooms.items()} == {room_id: is_dm}
 
 
 def test_a_subscription_shows_nothing_of_a_foreign_room(ada, bob):
