@@ -4,6 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote
 
 from people import CLIENT, ROOT, SERVER, Room, User, ok
+
 from support import long, unique
 
 
