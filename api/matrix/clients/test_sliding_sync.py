@@ -243,7 +243,8 @@ def test_filters_select_the_rooms_of_a_list(ada, bob):
 
 
 def test_a_native_room_is_a_direct_chat_unless_it_holds_notes(ada, bob):
-    chat, notes = (f"!{ok(ada.request('PUT', f'/v1/direct/{user.name}'))['id']}:{SERVER}" for user in (bob, ada))
+    made = ok(ada.request("PUT", f"/v1/direct/{bob.name}")), ok(ada.request("PUT", "/v1/me/notes"))
+    chat, notes = (f"!{room['id']}:{SERVER}" for room in made)
     for room_id, is_dm in [(chat, True), (notes, False)]:
         rooms = Connection(ada, lists={"some": window(9, filters={"is_dm": is_dm})}).sync()["rooms"]
         assert {key: entry["is_dm"] for key, entry in rooms.items()} == {room_id: is_dm}
