@@ -105,17 +105,17 @@ def test_an_alias_resolves_without_a_token_but_the_name_of_a_private_room_does_n
 
 
 def test_the_members_of_a_room_see_a_user_away_while_all_clients_are_idle(ada, bob):
-    def shown(reader):
+    def presence_for(reader):
         return {it["sender"]: it["content"]["presence"] for it in reader.sync()["presence"]["events"]}.get(ada.id)
 
     phone = User(ada.name, ok(ROOT.request("POST", f"/v1/users/{ada.name}/sessions", {}))["token"])
-    assert (shown(phone), shown(bob)) == ("online", None)
+    assert (presence_for(phone), presence_for(bob)) == ("online", None)
     ada.add(ada.matrix.create_room(), bob)
     ada.sync(set_presence="unavailable")
     assert ada.get(f"{CLIENT}/presence/{ada.id}/status")["presence"] == "online"
     phone.sync(set_presence="unavailable")
-    until(lambda: shown(bob) == "unavailable")
+    until(lambda: presence_for(bob) == "unavailable")
     ada.sync()
-    until(lambda: shown(bob) == "online")
+    until(lambda: presence_for(bob) == "online")
     ok(ada.request("PUT", f"{CLIENT}/user/{ada.id}/account_data/m.ignored_user_list", {"ignored_users": {bob.id: {}}}))
-    assert shown(bob) == "offline"
+    assert presence_for(bob) == "offline"

@@ -1,6 +1,5 @@
 //! The policy for new people: who besides admins may invite them, and the rooms in which they start.
 
-use crate::access::rooms::successors;
 use crate::accounts::refusal::AccountRefusal;
 use crate::engine::prelude::*;
 use crate::{fields, names};
@@ -150,11 +149,10 @@ pub(crate) fn joinable_ids(rooms: &[RoomNameRow]) -> Result<Vec<RoomId>, Stop> {
     }
 }
 
-/// Returns the names of those rooms that still exist. An upgraded room stands for its successor.
+/// Returns the names of those rooms that still exist.
 pub(crate) fn room_names<V: View + ?Sized>(read: &Reader<'_, V>, rooms: &[RoomId]) -> Result<Vec<String>, Fatal> {
     let mut found = Vec::new();
     for &room in rooms {
-        let room = successors(read, room)?.pop().unwrap_or(room);
         found.extend(read.row(at::Room { room })?.map(|row| row.name));
     }
     Ok(found)

@@ -1,5 +1,6 @@
 //! Puts a new person into rooms.
 
+use crate::access::rooms::successors;
 use crate::chat::members::PutMember;
 use crate::engine::prelude::*;
 use crate::entity::UserRole;
@@ -25,7 +26,16 @@ pub(super) fn take_default_rooms<V: View>(context: &mut Context<'_, V>, user: Us
     if is_program || account.is_guest.0 || read.row(at::Imported { user })?.is_some() {
         return Ok(Vec::new());
     }
-    invites::room_names(&read, &invites::current(&read)?.default_rooms)
+    room_names(&read, &invites::current(&read)?.default_rooms)
+}
+
+/// Returns the names of those rooms that still exist. An upgraded room stands for its successor.
+pub(super) fn room_names<V: View + ?Sized>(read: &Reader<'_, V>, rooms: &[RoomId]) -> Result<Vec<String>, Fatal> {
+    let mut newest = Vec::new();
+    for &room in rooms {
+        newest.push(successors(read, room)?.pop().unwrap_or(room));
+    }
+    invites::room_names(read, &newest)
 }
 
 /// Makes the user a member in a revision of its own, with root's rights. Does nothing if the room has banned the user.

@@ -232,7 +232,7 @@ impl TypedQuery for ListInviteLinks {
                     by,
                     email: row.address().map(str::to_owned),
                     role: row.role,
-                    rooms: invites::room_names(read, &row.rooms)?,
+                    rooms: arrival::room_names(read, &row.rooms)?,
                     expires_ms: row.expires_ms,
                     uses_max: row.uses_max,
                     uses: row.uses,

@@ -10,7 +10,7 @@ use crate::accounts::users::{CreateUser, UpdateUser, UpdateUserFlags};
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
 use crate::entity::UserRole;
-use crate::policy::invites::{self, INVITE_LINKS};
+use crate::policy::invites::INVITE_LINKS;
 use crate::policy::look_alikes;
 use crate::{fields, names, policy};
 
@@ -262,7 +262,7 @@ impl ValidLink {
     /// Returns the names of the rooms that the maker may still give.
     fn rooms<V: View + ?Sized>(&self, read: &Reader<'_, V>, for_guest: bool) -> Result<Vec<String>, Fatal> {
         let mut rooms = Vec::new();
-        for name in invites::room_names(read, &self.row.rooms)? {
+        for name in arrival::room_names(read, &self.row.rooms)? {
             if split_fatal(super::check_room(read, &self.maker, &name, for_guest))?
                 .is_ok_and(|found| !found.is_direct())
             {
