@@ -482,7 +482,7 @@ impl Service {
         let changes = self.withhold_from_blocked(changes).await;
         for hub in self.hubs() {
             let encode = |change: &PresenceChange| {
-                let event = Ephemeral::Presence(change.watched.watch);
+                let event = Ephemeral::Presence(change.watched.caller.is_some().then_some(change.watched.watch));
                 (change.watched.listener, event, (hub.encoding.presence)(change))
             };
             let events = changes.iter().map(encode).collect();

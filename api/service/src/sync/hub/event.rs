@@ -24,7 +24,8 @@ pub struct Encoding {
 pub(crate) enum Ephemeral {
     Typing,
     /// It goes only to the listener with this watch, because the sessions of one user can differ in rights.
-    Presence(u64),
+    /// Without one, it goes to all listeners of the user.
+    Presence(Option<u64>),
     Delta,
     Signal,
 }
@@ -67,7 +68,7 @@ impl Extras {
     pub(super) fn wants(self, event: Ephemeral) -> bool {
         match event {
             Ephemeral::Typing => true,
-            Ephemeral::Presence(watch) => self.watch == Some(watch),
+            Ephemeral::Presence(watch) => watch.is_none() || self.watch == watch,
             Ephemeral::Delta => self.deltas,
             Ephemeral::Signal => self.signals,
         }
