@@ -121,6 +121,12 @@ def replaced_state_is_hidden(it: Difference) -> bool:
 
 
 @allowed
+def pin_of_hidden_event(it: Difference) -> bool:
+    """A pin belongs to its event, and is hidden with it (ADR 39)."""
+    return it.matches("pinned") and it.quorate == [event for event in it.synapse or [] if it.may_read(event)]
+
+
+@allowed
 def ban_closes_open_room(it: Difference) -> bool:
     """A ban also ends reading in a room that everybody may read, as in /v1."""
     is_open = it.visibility == "world_readable" and it.membership == "ban"
@@ -160,6 +166,18 @@ def receipt_before_join(it: Difference) -> bool:
 def repeated_leave(it: Difference) -> bool:
     """It succeeds and changes nothing, because a client may repeat it after a node has died."""
     return it.fails("leave", FORBIDDEN, None) and it.membership in ("leave", "ban")
+
+
+@allowed
+def repeated_state(it: Difference) -> bool:
+    """State that changes nothing writes no event. Synapse has that rule only if the sender is the same."""
+    return it.story.name == "repeated_state" and it.matches("event_id") and it.user == "bob"
+
+
+@allowed
+def no_member_vouches_for_a_join(it: Difference) -> bool:
+    """The field tells other servers whose signature to check, and Quorate does not federate."""
+    return it.matches("join_authorised_via_users_server") and it.quorate is None
 
 
 @allowed
@@ -215,8 +233,15 @@ def hidden_is_like_missing(it: Difference) -> bool:
     """Both refuse. Quorate's code does not tell whether a hidden event or room exists."""
     if it.fails("context|relations", FORBIDDEN, NOT_FOUND):
         return not it.may_read(it.asked_for) or it.ignores(it.story.origin(it.asked_for).user)
+    return it.story.name == "bad_requests" and it.fails("context", "404 M_UNKNOWN", FORBIDDEN)
+
+
+@allowed
+def rights_are_checked_first(it: Difference) -> bool:
+    """Both refuse. Quorate names the missing right, and Synapse the other fault of the request."""
     is_nested = it.fails("send", "400 M_UNKNOWN", FORBIDDEN) and "m.thread" in str(it.step.body)
-    return is_nested or (it.story.name == "bad_requests" and it.fails("context", "404 M_UNKNOWN", FORBIDDEN))
+    lacks_right = it.membership != "join" or "power level" in it.error
+    return (is_nested or it.fails("invite|unban", "403 M_BAD_STATE", FORBIDDEN)) and lacks_right
 
 
 # Synapse departs from the specification.
@@ -322,6 +347,23 @@ def synapse_keeps_redacted_state(it: Difference) -> bool:
     is_kept = it.matches("joined/*/display_name") or "prev_content" in it.path[:-1]
     redacted = [step for at, step in it.in_room if it.is_redacted(f"<${at}>")]
     return is_kept and it.quorate is None and any(it.synapse in step.body.values() for step in redacted)
+
+
+@allowed
+def synapse_misses_own_reply(it: Difference) -> bool:
+    """It caches that a user takes no part in a thread, and keeps that after their reply."""
+    if not (it.matches("thread/current_user_participated") or it.matches("threads/events/*")) or it.synapse:
+        return False
+    own = [f"<${at}>" for at, step in it.in_room if step.user == it.user and not it.is_redacted(f"<${at}>")]
+    return {"rel_type": "m.thread", "event_id": it.event} in map(it.story.relation, own)
+
+
+@allowed
+def synapse_unbans_strangers(it: Difference) -> bool:
+    """To unban a user who is not banned is `M_BAD_STATE`. It checks that only if they have had a membership."""
+    if not it.fails("unban", None, "403 M_BAD_STATE"):
+        return False
+    return len(it.story.memberships(it.room, it.step.body["user_id"][2:-1], it.number - 1)) == 1
 
 
 @allowed

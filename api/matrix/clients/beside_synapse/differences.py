@@ -22,6 +22,8 @@ class Difference:
     # None if the server shows nothing there.
     synapse: Any
     quorate: Any
+    # The text of Quorate's refusal.
+    error: str = ""
 
     def __post_init__(self) -> None:
         self.step = self.story.steps[self.number]
@@ -78,16 +80,17 @@ class Difference:
     def __str__(self) -> str:
         synapse, quorate = (json.dumps(value, ensure_ascii=False)[:300] for value in (self.synapse, self.quorate))
         place = f"{self.story.name}, step {self.number}, {self.step.user}: {' / '.join(self.path)}"
-        return f"  {place}\n    Synapse: {synapse}\n    Quorate: {quorate}"
+        return f"  {place}\n    Synapse: {synapse}\n    Quorate: {quorate} {self.error}"
 
 
 def differences(story: Story, answers: list[Json]) -> Iterator[Difference]:
     steps = story.steps
     pairs = zip(screens(steps, story.answers), screens(steps, answers), strict=True)
     for number, (synapse, quorate) in enumerate(pairs):
-        if ("errcode" in synapse) != ("errcode" in quorate):
-            yield Difference(story, number, ("errcode",), synapse.get("errcode"), quorate.get("errcode"))
-            if steps[number].writes and steps[number].kind != "leave":
+        codes = synapse.get("errcode"), quorate.get("errcode")
+        if codes[0] != codes[1]:
+            yield Difference(story, number, ("errcode",), *codes, answers[number].get("error") or "")
+            if None in codes and steps[number].writes and steps[number].kind != "leave":
                 # From here on, the servers have different conversations. A needless leave changes nothing.
                 return
         else:

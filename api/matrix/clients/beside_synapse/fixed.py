@@ -140,6 +140,14 @@ def repeated_invitation(ada: User, bob: User, cyd: User) -> None:
 
 
 @fixed
+def repeated_state(ada: User, bob: User, cyd: User) -> None:
+    room = ada.create(power_level_content_override={"state_default": 0})
+    bob.member("join", room)
+    for user in (ada, ada, bob):
+        user.set(room, "m.room.topic", {"topic": "Tea"})
+
+
+@fixed
 def receipt_of_outsider(ada: User, bob: User, cyd: User) -> None:
     room = ada.create(state("history_visibility", history_visibility="world_readable"))
     bob.read(room, ada.send(room, text("hello")))

@@ -196,6 +196,11 @@ class Conversation:
             if self.chance(0.5):
                 user.sync()
 
+    def put_state(self, user: User, event_type: str, content: Json, key: str = "") -> Name:
+        """No two users send an equal content."""
+        mark = {} if user == self.room.owner else {"org.example.by": user.name}
+        return user.set(self.room.name, event_type, content | mark, key)
+
     def set_state(self) -> None:
         choices: list[tuple[str, Json, str]] = [
             ("m.room.name", {"name": self.pick(["", "Lobby", self.word()])}, ""),
@@ -205,16 +210,14 @@ class Conversation:
         if message := self.message():
             choices.append(("m.room.pinned_events", {"pinned": [message.name]}, ""))
         user = self.moderator()
-        self.keep(user.set(self.room.name, *self.pick(choices)), user)
+        self.keep(self.put_state(user, *self.pick(choices)), user)
 
     def set_rules(self) -> None:
         user, rule = self.moderator(), self.pick(["public", "invite", "knock", "restricted", "knock_restricted"])
         allow = {"allow": [{"type": "m.room_membership", "room_id": self.rooms[0].name}]} if "restr" in rule else {}
         if self.chance(0.5):
-            name = user.set(
-                self.room.name, "m.room.history_visibility", {"history_visibility": self.pick(VISIBILITIES)}
-            )
-        elif name := user.set(self.room.name, "m.room.join_rules", {"join_rule": rule} | allow):
+            name = self.put_state(user, "m.room.history_visibility", {"history_visibility": self.pick(VISIBILITIES)})
+        elif name := self.put_state(user, "m.room.join_rules", {"join_rule": rule} | allow):
             self.room.join_rule = rule
         self.keep(name, user)
 
@@ -267,7 +270,7 @@ class Conversation:
         elif self.chance(0.9):
             user.do("add alias", "PUT", path, {"room_id": self.room.name})
         if self.chance(0.5):
-            user.set(self.room.name, "m.room.canonical_alias", {"alias": alias})
+            self.put_state(user, "m.room.canonical_alias", {"alias": alias})
         self.pick(self.users).get("alias", path)
 
     def note(self) -> None:
