@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, CREATE, MEMBER, NAME};
+use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, MEMBER, NAME};
 use quorate_state_machine::matrix::{Event, EventId, OwnMembership, Point, RoomView, Snapshot, StateScope};
 use quorate_state_machine::{Fatal, Revision, RoomId};
 use serde::Serialize;
@@ -181,14 +181,12 @@ impl RoomReader<'_> {
                 .map(member_mark)
                 .collect();
         }
-        // Synapse lets the first sync page back from its end, if the timeline has the whole room.
-        let is_whole = self.query.since.is_none() && page.events.first().is_some_and(|first| first.kind == CREATE);
         section.state.events = ClientEvent::all(room, state, None)?;
         section.timeline = Timeline {
             events: ClientEvent::all(room, page.events, None)?,
             // A client that rejoins must drop the timeline that it has.
             limited: page.next.is_some() || (self.is_new() && self.query.since.is_some()),
-            prev_batch: Some(PageToken(if is_whole { end } else { start })),
+            prev_batch: Some(PageToken(start)),
         };
         for (kind, content) in self.state.account_data(self.room, self.since())? {
             if filter.account_data.wants_type(&kind) && filter.account_data.wants_room(self.id) {
