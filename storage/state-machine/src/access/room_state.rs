@@ -23,6 +23,8 @@ pub(crate) struct MatrixUserRow {
     pub(crate) signed_rev: Revision,
     /// The revision in which the user's name, display name or avatar last changed.
     pub(crate) profile_rev: Since<6, Revision>,
+    /// The rooms at which the user has knocked. Some of the knocks may have ended.
+    pub(crate) knocks: Since<6, Vec<RoomId>>,
 }
 
 /// An event that is not a message.

@@ -14,7 +14,7 @@ use crate::matrix::devices::to_device::REQUEST_BYTES_MAX;
 use crate::matrix::directory::ROOM_ALIASES_MAX;
 use crate::matrix::pushers::PUSHERS_MAX;
 use crate::matrix::send::STATE_BYTES_MAX;
-use crate::matrix::send::knocks::KNOCKS_MAX;
+use crate::matrix::send::knocks::{KNOCKS_MAX, USER_KNOCKS_MAX};
 
 /// One kind of refusal. It is stored, so tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -167,7 +167,9 @@ impl MatrixRefusal {
             Self::StillInRoom => "leave the room before you forget it",
             Self::DuplicateReaction => "you have already reacted to the message with this key",
             Self::TooManyReactions => return format!("you may react to a message with at most {KEYS_MAX} keys"),
-            Self::TooManyKnocks => return format!("{KNOCKS_MAX} users wait at this room already: try again later"),
+            Self::TooManyKnocks => {
+                return format!("a room may have {KNOCKS_MAX} open knocks, and a user {USER_KNOCKS_MAX}");
+            }
             Self::TooManyBans => return format!("a room with more than {BANS_MAX} bans cannot be upgraded"),
             Self::NoAlias => "there is no such alias on this server",
             Self::AliasOfOtherRoom => "an alias does not point to this room",

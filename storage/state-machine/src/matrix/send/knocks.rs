@@ -3,11 +3,10 @@
 use serde_json::json;
 
 use crate::access::bans;
-use crate::access::history::{MatrixMemberRow, Membership};
+use crate::access::history::Membership;
 use crate::access::rooms::takes_knocks;
 use crate::chat::posting;
 use crate::engine::prelude::*;
-use crate::engine::version::MATRIX_ROOMS;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::rows::KnockRow;
 use crate::matrix::timeline::Timeline;
@@ -15,6 +14,8 @@ use crate::policy::quota;
 
 /// The maximum number of users who wait at a room, whose knocks end with it in one step. Further ones are refused.
 pub(crate) const KNOCKS_MAX: usize = 500;
+/// The same for the rooms at which one user waits.
+pub(crate) const USER_KNOCKS_MAX: usize = 100;
 
 /// Refuses the caller's knock, or counts it as a message.
 pub(super) fn admit<V: View>(context: &mut Context<'_, V>, name: &str, found: &RoomNameRow) -> Result<(), Stop> {
@@ -24,6 +25,13 @@ pub(super) fn admit<V: View>(context: &mut Context<'_, V>, name: &str, found: &R
     posting::check_not_archived(found)?;
     let users = waiting(&read, found.room)?;
     MatrixRefusal::TooManyKnocks.unless(users.len() < KNOCKS_MAX || users.contains(&who.id))?;
+    let (user, mut rooms) = (who.id, awaited(&read, who.id)?);
+    rooms.retain(|room| *room != found.room);
+    MatrixRefusal::TooManyKnocks.unless(rooms.len() < USER_KNOCKS_MAX)?;
+    rooms.push(found.room);
+    let mut account = read.require(at::MatrixUser { user })?;
+    account.knocks.0 = rooms;
+    context.put_invisible(at::MatrixUser { user }, &account);
     quota::charge_messages(context, 1, 0)
 }
 
@@ -35,19 +43,17 @@ pub(crate) fn end_at_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -
 
 /// Ends the knocks of a user who is being deleted.
 pub(crate) fn end_of_user<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
-    if context.version < MATRIX_ROOMS {
-        return Ok(());
+    let rooms = awaited(&context.read(), user)?;
+    rooms.into_iter().try_for_each(|room| end(context, room, user))
+}
+
+/// Returns the rooms at which the user waits.
+fn awaited<V: View>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<RoomId>, Fatal> {
+    let mut rooms = Vec::new();
+    for room in read.row(at::MatrixUser { user })?.unwrap_or_default().knocks.0 {
+        rooms.extend(read.row(at::Knock { room, user })?.map(|_| room));
     }
-    let knocked = |key: &[u8], row: MatrixMemberRow| {
-        Ok((row.membership == Membership::Knock).then_some(at::MatrixMember::decode(key)?.room))
-    };
-    let rooms = context
-        .read()
-        .map_group(&KeyGroup::of::<at::MatrixMember>(user), usize::MAX, knocked)?;
-    rooms
-        .into_iter()
-        .flatten()
-        .try_for_each(|room| end(context, room, user))
+    Ok(rooms)
 }
 
 fn end<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
