@@ -100,7 +100,20 @@ pub(crate) fn check(world: &World) {
             Key::FileMessage(at::FileMessage { room, file, seq }) => {
                 has(message(room, seq)) && has(Key::FileRoom(at::FileRoom { file, room }))
             }
-            Key::Stays(it) => has(room(it.room)),
+            Key::Stays(at::Stays { room: id, .. })
+            | Key::Periods(at::Periods { room: id })
+            | Key::Predecessor(at::Predecessor { room: id })
+            | Key::Nickname(at::Nickname { room: id, .. })
+            | Key::Referrer(at::Referrer { room: id, .. })
+            | Key::ReplacedReceipts(at::ReplacedReceipts { room: id, .. }) => has(room(id)),
+            Key::Backdated(it) => has(message(it.room, it.seq)),
+            Key::Knock(it) => has(Key::Room(at::Room { room: it.room })) && has(user(it.user)),
+            Key::AccessToken(_) => any!(Key::Session(_)),
+            Key::OwnSignIn(at::OwnSignIn { user, began }) => has(Key::UserSession(at::UserSession { user, began })),
+            Key::AppCodes(at::AppCodes { user: id }) | Key::UserMedia(at::UserMedia { user: id }) => {
+                has(user(id)) || has(retained_user(id))
+            }
+            Key::Bridge(it) => any!(Key::ServiceProgress(service) if service.id == it.id),
             Key::FileEvent(it) => any!(Key::EventFiles(event) if (event.room, event.point) == (it.room, it.point)),
             Key::EventFiles(at::EventFiles { room, seq, point }) => {
                 has(message(room, seq)) || has(Key::Timeline(at::Timeline { room, point }))
