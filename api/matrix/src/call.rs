@@ -24,6 +24,7 @@ use quorate_service::error::{Error as ServiceError, Kind};
 use quorate_service::replica::Level;
 use quorate_state_machine::engine::apply::Response as Done;
 use quorate_state_machine::engine::rejection::Stop;
+use quorate_state_machine::engine::version::GetVersion;
 use quorate_state_machine::matrix::{EventId, Point, ReadMatrix, Snapshot, ids};
 use quorate_state_machine::policy::Rights;
 use quorate_state_machine::{Caller, Command, Conditions, Idempotency, RoomId, TypedCommand, TypedQuery};
@@ -34,6 +35,8 @@ use crate::app::App;
 use crate::app_services::AppService;
 use crate::error::Error;
 
+/// The first cluster version with the Matrix API.
+const FIRST_VERSION: u32 = 5;
 /// How long a request waits for a leader. It then fails with 503, or with 504 if a write may have been applied.
 const OUTAGE_WAIT_MAX: Duration = Duration::from_secs(20);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -357,8 +360,23 @@ impl Call<'_> {
         Ok(self.write_any(context, command.into()).await?.into_typed::<C>()?.result)
     }
 
+    /// Returns whether the cluster has reached this version. The leader is asked only if this node has not seen that.
+    pub(crate) async fn has_version(&self, version: u32) -> Result<bool, Error> {
+        for level in [Level::Present, Level::Linearizable] {
+            if Box::pin(self.query(self.anonymous(), level, GetVersion::default)).await? >= version {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     async fn write_any(&self, context: Context<'_>, mut command: Command) -> Result<Committed<Done>, Error> {
         command.check()?;
+        // An upgrade can be held for days, so it must not look like an outage.
+        let needed = command.traits().since;
+        if needed > FIRST_VERSION && !self.has_version(needed).await? {
+            return Err(ServiceError::new(Kind::NoRoute, format!("this needs cluster version {needed}")).into());
+        }
         let has_transaction = matches!(&command, Command::SendEvent(event) if event.transaction_id.is_some());
         let proxy_key = self
             .proxy_key()

@@ -81,6 +81,9 @@ def test_an_upgrade_fills_the_indexes_and_retention_empties_them(tmp_path):
         ok(ada.matrix.send_event(room, "org.example.move", related("m.thread", message.event_id)))
         send_at(root, room, 20, 40, 10, 30, 50, 15, 45, 25)
         events = ada.events(room)
+        assert ada.request("POST", f"{CLIENT}/rooms/{room.id}/upgrade", {"new_version": "10"}).status_code == 404
+        avatar = {"avatar_url": "mxc://a.example/cat"}
+        assert ada.request("PUT", f"{CLIENT}/profile/{ada.id}/avatar_url", avatar).status_code == 400
 
     def reactions():
         return ada.get(f"{CLIENT_V1}/rooms/{room.id}/relations/{topic}")["chunk"]

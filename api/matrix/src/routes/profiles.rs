@@ -7,7 +7,7 @@ use quorate_state_machine::UpdateUser;
 use quorate_state_machine::chat::search::{GetSuggestedUsers, NameList};
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
-use quorate_state_machine::matrix::{SetAvatarUri, ids};
+use quorate_state_machine::matrix::{MEDIA, SetAvatarUri, ids};
 use quorate_state_machine::policy::UserSearch;
 use serde::Deserialize;
 use serde_json::json;
@@ -65,6 +65,11 @@ pub(super) async fn put(call: &Call<'_>) -> Reply {
                 update.avatar = Since(Patch::Set(file.to_string()));
             }
             _ => {
+                if !call.has_version(MEDIA).await? {
+                    return Err(Error::invalid(
+                        "an avatar must be the `mxc://` URI of an upload to this server",
+                    ));
+                }
                 call.write(SetAvatarUri { uri: uri.to_owned() }).await?;
                 return reply_empty();
             }

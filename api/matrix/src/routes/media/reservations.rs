@@ -3,10 +3,8 @@
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use http::StatusCode;
-use quorate_service::replica::Level;
 use quorate_state_machine::FileId;
-use quorate_state_machine::engine::version::GetVersion;
-use quorate_state_machine::matrix::{FinishUpload, MEDIA, RESERVATION_TTL_MS, ReserveUpload, ids};
+use quorate_state_machine::matrix::{FinishUpload, RESERVATION_TTL_MS, ReserveUpload, ids};
 use serde_json::json;
 
 use super::file_in_path;
@@ -20,14 +18,6 @@ const WAIT_MS_MAX: u64 = 60_000;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(crate) async fn create(call: &Call<'_>) -> Reply {
-    if call
-        .query(call.anonymous(), Level::Linearizable, GetVersion::default)
-        .await?
-        < MEDIA
-    {
-        let text = format!("asynchronous uploads need cluster version {MEDIA}");
-        return Err(Error::new(StatusCode::NOT_FOUND, "M_UNRECOGNIZED", text));
-    }
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let file = FileId(rand::random());
     call.write(ReserveUpload { file }).await?;
