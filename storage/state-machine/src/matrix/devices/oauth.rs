@@ -55,6 +55,17 @@ pub(crate) struct OwnSignInRow {}
 /// @!1 Approve 1 PHONE at=400000 wall=401000
 /// @!2 rooms
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user ada id=1 rev=1 created_at=0
+/// 3 @2 changed
+/// 4 @3 signed in ada until=9001000
+/// 5 @4 signed in ada until=9001000
+/// 6 @4 refused Forbidden: this session may not do that: sign in on the chat page, and do it there
+/// 7 @4 refused NotFound: you have no such device
+/// 8 @4 refused Forbidden cause=confirmation: confirm your password first, with POST /v1/me/confirmation or `quorate session confirm`
+/// 9 @5 changed
+/// 10 @7 changed
+/// 11 refused Unauthenticated: the token is invalid or has expired
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Approve {
@@ -169,6 +180,17 @@ fn allow_reset<V: View>(context: &mut Context<'_, V>, named: Option<&str>) -> Re
 /// RedeemCode 1 code-1------------------------- client------------------------- A key-2-------------------------- access-2----------------------- refresh-2---------------------- 1000 60000
 /// RedeemCode 1 code-2------------------------- client------------------------- B key-2-------------------------- access-2----------------------- refresh-2---------------------- 1000 60000 at=400000
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user ada id=1 rev=1 created_at=0
+/// 3 @2 changed
+/// 4 @3 signed in ada until=9000000
+/// 5 @4 changed
+/// 6 @5 changed
+/// 7 @5 refused Forbidden: only a node may sign users in
+/// 8 @6 signed in ada until=60000
+/// 9 @6 signed in ada until=60000
+/// 10 @6 refused Unauthenticated: this challenge or sign-in was used before: begin again
+/// 11 @6 refused Unauthenticated: the token is invalid or has expired
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct RedeemCode {

@@ -20,6 +20,11 @@ use crate::policy::quota;
 /// @alice SetAvatarUri https://a.example/cat
 /// @alice SetAvatarUri mxc://a.example/cat
 /// ---
+/// 1 @0 version=6
+/// 2 @1 user alice id=1 rev=1 created_at=0
+/// 3 @2 changed
+/// 4 @2 refused Invalid: a value in the event is malformed or too long
+/// 5 @3 changed
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SetAvatarUri {
