@@ -74,7 +74,7 @@ def test_bad_requests_change_nothing():
         ("POST", f"{room.matrix}/invite", {"user_id": nobody}, NOT_FOUND),
         ("POST", f"{room.matrix}/invite", {"user_id": ada.id}, FORBIDDEN),
         ("POST", f"{room.matrix}/kick", {"user_id": bob.id}, FORBIDDEN),
-        ("POST", f"{room.matrix}/unban", {"user_id": bob.id}, FORBIDDEN),
+        ("POST", f"{room.matrix}/unban", {"user_id": bob.id}, (403, "M_BAD_STATE")),
         ("POST", f"{room.matrix}/leave", {"reason": 7}, BAD_JSON),
         ("POST", f"{CLIENT}/join/%23none:{SERVER}", {}, NOT_FOUND),
         ("POST", create, {"room_version": "1"}, (400, "M_UNSUPPORTED_ROOM_VERSION")),

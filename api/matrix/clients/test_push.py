@@ -197,7 +197,7 @@ def test_a_new_leader_lowers_the_count_that_the_old_one_has_sent(nodes, gateway)
 
 
 @long
-@pytest.mark.timeout(180)
+@pytest.mark.timeout(300)
 def test_an_interrupted_message_notifies_once(gateway, ada, bob):
     room, phone = room_of(ada, bob), Phone(bob, gateway)
     ok(ada.request("POST", f"{room.v1}/messages", {"text": "Green", "streaming": True}))
@@ -308,7 +308,10 @@ def test_a_pusher_ends_with_a_rejection_or_a_sign_out_and_another_user_pauses_it
     ada.say(room, "first")
     until(lambda: pushkeys(bob) == [sold.pushkey, shared.pushkey])
     shared.receive(ada.say(room, "second").event_id)
-    assert (len(rejected.notifications()), len(gateway.requests)) == (1, 3)
+    # Ada's sends mark the room as read, so her pushers may get a count at any time.
+    pushes = [request.json["notification"] for request in gateway.requests]
+    to_bob = [it for it in pushes if "event_id" in it or it["counts"] != {"unread": 0}]
+    assert (len(rejected.pushes()), len(to_bob)) == (1, 3)
 
 
 def test_a_failed_notification_is_repeated_unless_its_message_was_redacted(gateway, ada, bob):

@@ -14,6 +14,7 @@ from Crypto.PublicKey import ECC
 from Crypto.Signature import eddsa
 
 from integrations import PASSWORD, URLS, Nodes, Recorder, add_second_factor, refusal, token
+from oauth.plain_app import INVALID_GRANT, App, encode, error, is_signed_in, page_of
 from people import CLIENT, HTTP, User, ok
 
 from support import TLS, WAIT_S, unique, until
@@ -30,10 +31,6 @@ rooms.payroll = { claim = "groups", value = "hr" }
 """
 FORBIDDEN = (403, "M_FORBIDDEN")
 ANYBODY = User("", None, URLS[1])
-
-
-def encode(data):
-    return base64.urlsafe_b64encode(data).decode().rstrip("=")
 
 
 class Issuer:
@@ -136,6 +133,19 @@ def nodes(folder, issuer):
     (folder / "node.toml").write_text(f"[[issuer]]\n{lines}{SETTINGS}")
     with Nodes(folder, config=folder / "node.toml", public_url=URLS[0], audit="-") as nodes:
         yield nodes
+
+
+def test_an_app_signs_in_by_oauth_renews_and_signs_out(issuer):
+    assert ANYBODY.get("/_matrix/client/v1/auth_metadata")["issuer"].startswith(URLS[0])
+    page, app = page_of(ticket=issuer.login_token(unique("ada"))), App()
+    code = app.code(page)
+    assert error(app.redeem(code, code_verifier=token())) == INVALID_GRANT
+    assert App("OTHER").ask(app.sign_in(page, code)).status_code == 403
+    renewed = ok(app.refresh())
+    phone = User(page.name, renewed["access_token"], URLS[1])
+    assert is_signed_in(phone)
+    ok(app.post("revoke", token=renewed["refresh_token"]))
+    assert not is_signed_in(phone)
 
 
 def test_the_issuer_is_offered():

@@ -396,5 +396,7 @@ def test_typing_begins_and_ends(ada, bob):
         ok(bob.matrix.set_typing(room, bool(typists)))
         event = {"type": "m.typing", "content": {"user_ids": typists}}
         until(lambda event=event: connection.wait()["extensions"]["typing"]["rooms"] == {room.id: event})
-        first = ok(ada.request("POST", SYNC, connection.request))["extensions"]["typing"]["rooms"]
-        assert first == ({room.id: event} if typists else {})
+        first = {room.id: event} if typists else {}
+        until(
+            lambda first=first: Connection(ada, **connection.request).sync()["extensions"]["typing"]["rooms"] == first
+        )

@@ -4,6 +4,8 @@ import pytest
 
 from people import CLIENT, ok, related, text
 
+from support import long
+
 RULES = f"{CLIENT}/pushrules/global"
 
 
@@ -63,6 +65,7 @@ def test_a_receipt_clears_its_own_thread_or_all(ada, bob, room):
     assert counts(bob, room, True) == {"main": (0, 0)}
 
 
+@long
 def test_a_long_backlog_keeps_its_mention_and_a_native_send_clears_it(ada, bob, room):
     send(ada, room, text("you") | {"m.mentions": {"user_ids": [bob.id]}})
     for _ in range(6):

@@ -12,7 +12,7 @@ from integrations import refusal
 from people import CLIENT, CLIENT_V1, ROOT, SERVER, User, ok
 from test_specification import png
 
-from support import unique, until
+from support import WAIT_S, unique, until
 
 CREATE, UPLOAD = "/_matrix/media/v1/create", "/_matrix/media/v3/upload"
 NOBODY = User("nobody", None)
@@ -33,7 +33,7 @@ def fetch(user, uri, kind="download", **params):
 def test_a_download_at_another_node_waits_for_the_upload(ada, bob):
     uri = reserve(ada)
     with ThreadPoolExecutor() as pool:
-        waiting = pool.submit(fetch, bob, uri)
+        waiting = pool.submit(fetch, bob, uri, timeout_ms=WAIT_S * 1000)
         assert refusal(fetch(bob, uri, timeout_ms=100)) == (504, "M_NOT_YET_UPLOADED")
         assert refusal(put(bob, uri, b"coffee")) == (403, "M_FORBIDDEN")
         ok(put(ada, uri, b"tea"))

@@ -98,7 +98,8 @@ def test_an_upgrade_fills_the_indexes_and_retention_empties_them(tmp_path):
         assert reactions() == []
 
 
-def test_a_time_finds_the_nearest_readable_event(ada, bob):
+@pytest.mark.parametrize("step", [4, pytest.param(1, marks=long)])
+def test_a_time_finds_the_nearest_readable_event(ada, bob, step):
     room = ada.matrix.create_room("joined")
     path = f"{CLIENT_V1}/rooms/{room.id}/timestamp_to_event"
     send_at(ROOT, room, 20, 40, 10)
@@ -107,7 +108,7 @@ def test_a_time_finds_the_nearest_readable_event(ada, bob):
     send_at(ROOT, room, 30, 50, 15, 45, 55, 55)
     ada.say(room, "new")
     for user in (ada, bob):
-        check_times(user, room, ada.events(room))
+        check_times(user, room, ada.events(room)[::step])
     for params in ({}, {"ts": "noon"}, {"ts": 1, "dir": "up"}):
         assert ada.request("GET", path, **params).status_code == 400
 

@@ -3,6 +3,8 @@
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote
 
+import pytest
+
 from people import CLIENT, ROOT, SERVER, Room, User, ok
 
 from support import long, unique
@@ -70,7 +72,7 @@ def test_the_attributes_and_invite_links_follow_an_upgrade_until_it_is_taken_bac
     old, topic, kind = ada.matrix.create_room(users={ada.id: 100, bob.id: 50}), {"topic": "Tea"}, "m.room.tombstone"
     ada.add(old, bob)
     ok(bob.request("PATCH", old.v1, {"attributes": topic}))
-    token = ok(ROOT.request("POST", "/v1/invite-links", {"rooms": [old.name], "uses": 9}))["token"]
+    token = ok(ROOT.request("POST", "/v1/invite-links", {"rooms": [old.name], "uses_max": 9}))["token"]
 
     def leads_to(room):
         eve = User.create("eve")
@@ -91,6 +93,7 @@ def test_the_attributes_and_invite_links_follow_an_upgrade_until_it_is_taken_bac
 
 
 @long
+@pytest.mark.timeout(900)
 def test_the_bounds_on_knocks_and_on_the_bans_of_an_upgrade(ada, bob):
     room = ada.matrix.create_room()
     ok(ada.matrix.set_state(room, "m.room.join_rules", {"join_rule": "knock"}))

@@ -11,7 +11,7 @@ from devices import OWN_URL, PASSWORD, enable_matrix, own_node
 from integrations import ALLOWED, Recorder, add_second_factor
 from people import User, ok
 
-from support import unique, until
+from support import long, unique, until
 
 NOBODY = User("nobody", None, OWN_URL)
 
@@ -63,6 +63,7 @@ def test_lists_and_search(team, hidden):
         ]
 
 
+@long
 def test_mentions_and_notifications(team, hidden):
     ok(team.weak.request("PUT", "/v1/me/devices/phone/push", {"url": team.recorder.url}))
     ok(team.owner.request("PATCH", hidden.v1, {"text": "saffron!", "mentions": ["boss"]}))
@@ -72,6 +73,7 @@ def test_mentions_and_notifications(team, hidden):
     assert ["saffron" in str(it.get("/v1/me/mentions")) for it in (team.weak, team.full)] == [False, True]
 
 
+@long
 def test_live_and_missed_events(team):
     message = team.owner.say(team.owner.matrix.create_room("joined"), "saffron")
     position = team.weak.get("/v1/overview")["position"]
@@ -84,6 +86,7 @@ def test_live_and_missed_events(team):
     assert ["saffron" in str(it.get("/v1/sync", position=position)) for it in (team.weak, team.full)] == [False, True]
 
 
+@long
 def test_a_download_link_has_the_rights_of_its_session(team):
     room = team.owner.v1.create_room()
     team.owner.add(room, team.weak)
@@ -95,6 +98,7 @@ def test_a_download_link_has_the_rights_of_its_session(team):
     assert [NOBODY.request("GET", link).is_success for link in links] == [False, True]
 
 
+@long
 def test_the_export_has_the_rights_of_its_session(team):
     room = team.owner.matrix.create_room("joined")
     message = team.owner.say(room, "saffron")
@@ -108,6 +112,7 @@ def test_the_export_has_the_rights_of_its_session(team):
         assert any(message.event_id.encode() in export.read(name) for name in export.namelist()) == (user is team.full)
 
 
+@long
 def test_only_a_full_session_sets_up_what_acts_later(team):
     room, tomorrow = team.weak.v1.create_room(), (datetime.now(UTC) + timedelta(days=1)).isoformat()
     ok(team.root.request("PUT", "/v1/policy/invites", {"all_users": True, "default_rooms": [], "inviters": []}))
@@ -123,6 +128,7 @@ def test_only_a_full_session_sets_up_what_acts_later(team):
         assert team.weak.get("/v1/hooks")["hooks"] == []
 
 
+@long
 @pytest.mark.parametrize(("session", "state"), [("weak", "offline"), ("full", "away")])
 def test_a_block_hides_presence(team, session, state):
     name = unique("shy")
@@ -136,6 +142,7 @@ def test_a_block_hides_presence(team, session, state):
         assert next(states) == state
 
 
+@long
 def test_a_stream_gets_only_the_presence_that_it_watches(team):
     room = team.weak.v1.create_room()
     with team.weak.stream("/v1/stream") as weak, team.full.stream("/v1/stream?presence=owner") as full:

@@ -3,7 +3,7 @@
 from devices import FORBIDDEN, OWN_URL, PASSWORD, Device, enable_matrix, error_of, own_node
 from people import CLIENT, CLIENT_V1, HTTP, ROOT, User, ok, text
 
-from support import URLS, until
+from support import URLS, long, unique, until
 
 UNKNOWN = (401, "M_UNKNOWN_TOKEN")
 TOKEN_STAGE = "m.login.registration_token"
@@ -78,6 +78,16 @@ def test_whois_is_for_the_user_and_admins_and_an_unconfirmed_address_is_not_list
     assert ada.get(f"{CLIENT}/account/3pid") == {"threepids": []}
 
 
+def test_a_registration_uses_up_its_invite_link():
+    token = ok(ROOT.request("POST", "/v1/invite-links", {"uses_max": 1}))["token"]
+    nobody, validity = User("nobody", None), f"{CLIENT_V1}/register/{TOKEN_STAGE}/validity"
+    assert nobody.get(validity, token=token)["valid"]
+    body = {"username": unique("ada"), "password": PASSWORD, "auth": {"type": TOKEN_STAGE, "token": token}}
+    ok(nobody.request("POST", f"{CLIENT}/register", body))
+    assert not nobody.get(validity, token=token)["valid"]
+
+
+@long
 def test_an_invite_link_opens_a_closed_sign_up_and_only_a_session_in_use_lasts(tmp_path):
     page = "https://example.org/help"
     with own_node(tmp_path, "--sign-up", "closed", "--session-ttl", "20s", "--support-page", page) as root:
