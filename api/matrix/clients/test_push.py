@@ -308,7 +308,7 @@ def test_a_pusher_ends_with_a_rejection_or_a_sign_out_and_another_user_pauses_it
     ada.say(room, "first")
     until(lambda: pushkeys(bob) == [sold.pushkey, shared.pushkey])
     shared.receive(ada.say(room, "second").event_id)
-    # Ada's sends mark the room as read, so her pushers may get a count at any time.
+    # Ada's sends mark the room as read, so Ada's pushers may get a count at any time.
     pushes = [request.json["notification"] for request in gateway.requests]
     to_bob = [it for it in pushes if "event_id" in it or it["counts"] != {"unread": 0}]
     assert (len(rejected.pushes()), len(to_bob)) == (1, 3)
