@@ -11,6 +11,7 @@
 //! | `later_deletions` | what a restore deletes again |
 //! | `migration` | what cluster version 6 adds to older rows |
 //! | `low_disk` | the commands that nearly full disks admit |
+//! | `costs` | the rows that each command reads and writes |
 
 pub(crate) mod apply;
 pub(crate) mod audit;
@@ -18,6 +19,7 @@ pub(crate) mod changes;
 pub mod cleanup;
 pub(crate) mod commands;
 pub(crate) mod conditions;
+mod costs;
 pub mod events;
 pub mod keys;
 pub mod later_deletions;
