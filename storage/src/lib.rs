@@ -18,6 +18,7 @@ mod framing;
 mod jitter;
 pub mod log;
 pub mod node_dir;
+mod priority;
 mod released;
 mod small_file;
 pub mod state;
@@ -28,6 +29,8 @@ pub mod transfer;
 pub use blocking::{block_in_place, block_in_place_if};
 pub use consistency::check_consistency;
 pub use error::{FatalHook, OpenError};
+#[doc(hidden)]
+pub use priority::{lower_thread_priority, with_low_priority};
 #[doc(hidden)]
 pub use released::*;
 
