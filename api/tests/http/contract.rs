@@ -1,16 +1,16 @@
 //! Checks the responses that tests receive against `/openapi.json`. The status must be documented for the route, and
 //! the media type and body must match. So the tests of this crate also test the OpenAPI document.
 
-use std::collections::HashMap;
+use std::cell::RefCell;
 use std::path::Path;
-use std::sync::OnceLock;
 
-use boon::{Compiler, Draft, SchemaIndex, Schemas};
+use boon::{Compiler, Draft, Schemas};
 use http::HeaderMap;
 use http_body_util::BodyExt;
 use quorate_api::{ApiConfig, router};
 use serde_json::Value;
 use tempfile::NamedTempFile;
+use tokio::sync::OnceCell;
 use tower::ServiceExt;
 
 use crate::harness::request;
@@ -22,40 +22,38 @@ const URL: &str = "http://quorate/openapi.json";
 /// The schemas that list the events of a stream.
 const EVENTS: [&str; 4] = ["RoomEvents", "FeedEvents", "LockEvents", "ElectionEvents"];
 
-static CONTRACT: OnceLock<Contract> = OnceLock::new();
-
-struct Contract {
-    document: Value,
-    schemas: Schemas,
-    /// The compiled response schemas, by JSON pointer into the document.
-    indexes: HashMap<String, SchemaIndex>,
-}
-
 /// Returns the OpenAPI document as a node serves it.
 pub(crate) async fn document() -> &'static Value {
-    &contract().await.document
+    static DOCUMENT: OnceCell<Value> = OnceCell::const_new();
+    let parse = async || serde_json::from_slice(&served_document().await).unwrap();
+    DOCUMENT.get_or_init(parse).await
 }
 
-async fn contract() -> &'static Contract {
-    if let Some(contract) = CONTRACT.get() {
-        return contract;
+/// Describes how the value differs from the schema at this JSON pointer. Each schema is compiled at its first use,
+/// because compiling all of them takes longer than most tests.
+fn mismatch(document: &Value, pointer: &str, value: &Value) -> Option<String> {
+    thread_local! {
+        static COMPILED: RefCell<Option<(Compiler, Schemas)>> = const { RefCell::new(None) };
     }
-    let document: Value = serde_json::from_slice(&served_document().await).unwrap();
-    let mut compiler = Compiler::new();
-    compiler.set_default_draft(Draft::V2020_12);
-    compiler.enable_format_assertions();
-    compiler.add_resource(URL, document.clone()).unwrap();
-    let mut schemas = Schemas::new();
-    let indexes = schema_pointers(&document).into_iter().map(|pointer| {
-        let index = compiler.compile(&format!("{URL}#{pointer}"), &mut schemas);
-        (pointer, index.unwrap())
-    });
-    let indexes = indexes.collect();
-    CONTRACT.get_or_init(|| Contract {
-        document,
-        schemas,
-        indexes,
+    COMPILED.with_borrow_mut(|compiled| {
+        let (compiler, schemas) = compiled.get_or_insert_with(|| {
+            let mut compiler = Compiler::new();
+            compiler.set_default_draft(Draft::V2020_12);
+            compiler.enable_format_assertions();
+            compiler.add_resource(URL, document.clone()).unwrap();
+            (compiler, Schemas::new())
+        });
+        let index = compiler.compile(&format!("{URL}#{pointer}"), schemas).unwrap();
+        schemas.validate(value, index).err().map(|error| format!("{error:#}"))
     })
+}
+
+#[tokio::test]
+async fn the_schemas_of_all_responses_compile() {
+    let document = document().await;
+    let mut pointers = schema_pointers(document);
+    pointers.retain(|pointer| mismatch(document, pointer, &Value::Null).is_some());
+    assert!(pointers.len() > 100, "only these refuse null: {pointers:?}");
 }
 
 /// Fetches the document, or reads the copy that an earlier run of this executable has left. nextest starts a process
@@ -111,14 +109,16 @@ fn schema_pointers(document: &Value) -> Vec<String> {
 /// Returns the route that matches the path. A parameter matches any segment, and the route with the fewest parameters
 /// wins.
 pub(crate) fn route_of<'a>(document: &'a Value, path: &str) -> Option<(&'a str, &'a Value)> {
-    let path = path.split('?').next().unwrap();
+    let segments: Vec<&str> = path.split('?').next().unwrap().split('/').collect();
     let paths = document["paths"].as_object().unwrap();
     let fits = |pattern: &str| {
-        let (pattern, path) = (pattern.split('/'), path.split('/'));
-        pattern.clone().count() == path.clone().count()
-            && pattern
-                .zip(path)
-                .all(|(pattern, segment)| pattern == segment || pattern.starts_with('{'))
+        let mut segments = segments.iter();
+        let fits = |part: &str| {
+            segments
+                .next()
+                .is_some_and(|segment| part == *segment || part.starts_with('{'))
+        };
+        pattern.split('/').all(fits) && segments.next().is_none()
     };
     let mut fitting: Vec<_> = paths.iter().filter(|(pattern, _)| fits(pattern)).collect();
     fitting.sort_by_key(|(pattern, _)| pattern.matches('{').count());
@@ -127,8 +127,8 @@ pub(crate) fn route_of<'a>(document: &'a Value, path: &str) -> Option<(&'a str, 
 
 /// Panics if the document does not allow this response.
 pub(crate) async fn check(method: &str, path: &str, status: u16, headers: &HeaderMap, body: &[u8]) {
-    let contract = contract().await;
-    let Some((route, item)) = route_of(&contract.document, path) else {
+    let document = document().await;
+    let Some((route, item)) = route_of(document, path) else {
         assert_eq!(status, 404, "{method} {path} is not a documented route");
         return;
     };
@@ -146,7 +146,7 @@ pub(crate) async fn check(method: &str, path: &str, status: u16, headers: &Heade
     let mut response = &operation["responses"][status.to_string()];
     if let Some(shared) = response["$ref"].as_str() {
         pointer = shared.strip_prefix('#').unwrap().to_owned();
-        response = contract.document.pointer(&pointer).unwrap();
+        response = document.pointer(&pointer).unwrap();
     }
     assert!(response.is_object(), "{what}, which is not documented");
     for name in response["headers"]
@@ -193,7 +193,7 @@ pub(crate) async fn check(method: &str, path: &str, status: u16, headers: &Heade
     }
     let pointer = format!("{pointer}/content/{}/schema", escape(media_type));
     let value: Value = serde_json::from_slice(body).unwrap();
-    contract.validate(&pointer, &value, &what);
+    validate(document, &pointer, &value, &what);
 }
 
 /// Returns the JSON pointer to the schema of the WebSocket frames that `side` (client or server) sends.
@@ -203,7 +203,7 @@ fn frames(side: &str) -> String {
 
 /// Panics if the document does not allow a node to send this WebSocket frame.
 pub(crate) async fn check_frame(frame: &Value) {
-    contract().await.validate(&frames("server"), frame, "a frame");
+    validate(document().await, &frames("server"), frame, "a frame");
 }
 
 /// Returns the JSON pointer to the schema of an event's data.
@@ -213,26 +213,22 @@ fn data_of(events: &str, event: &str) -> String {
 
 /// Panics if the document does not allow this event. `events` is one of [`EVENTS`].
 pub(crate) async fn check_event(events: &str, event: &str, data: &Value) {
-    let (contract, pointer) = (contract().await, data_of(events, event));
+    let (document, pointer) = (document().await, data_of(events, event));
     assert!(
-        contract.indexes.contains_key(&pointer),
+        document.pointer(&pointer).is_some(),
         "the event {event} is not documented"
     );
-    contract.validate(&pointer, data, event);
+    validate(document, &pointer, data, event);
 }
 
 /// Returns whether the document allows a client to send this WebSocket frame.
 pub(crate) async fn is_valid_client_frame(frame: &Value) -> bool {
-    let contract = contract().await;
-    let index = contract.indexes[&frames("client")];
-    contract.schemas.validate(frame, index).is_ok()
+    mismatch(document().await, &frames("client"), frame).is_none()
 }
 
-impl Contract {
-    fn validate(&self, pointer: &str, value: &Value, what: &str) {
-        if let Err(error) = self.schemas.validate(value, self.indexes[pointer]) {
-            panic!("{what}: {error:#}\n{value}");
-        }
+fn validate(document: &Value, pointer: &str, value: &Value, what: &str) {
+    if let Some(error) = mismatch(document, pointer, value) {
+        panic!("{what}: {error}\n{value}");
     }
 }
 

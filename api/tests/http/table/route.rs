@@ -53,6 +53,10 @@ pub(super) struct Route {
 pub(super) async fn routes(world: &Fixture) -> Vec<Route> {
     let document = contract::document().await;
     let sound = parse(include_str!("valid.txt"), false, world);
+    let by_route: Vec<_> = sound
+        .iter()
+        .filter_map(|case| Some((contract::route_of(document, &case.request.target)?.0, case)))
+        .collect();
     let mut operations = operations(document);
     // Incoming hooks have no caller and accept any body, so most of the table does not apply. `incoming` tests them.
     operations.retain(|(_, pattern, _)| *pattern != "/in/{token}");
@@ -61,13 +65,9 @@ pub(super) async fn routes(world: &Fixture) -> Vec<Route> {
     operations.retain(|(method, pattern, _)| method != "POST" || !pattern.starts_with("/v1/invite-links/"));
     operations.retain(|(method, pattern, _)| !NEED_MAIL.contains(&(method.as_str(), *pattern)));
     let routes = operations.into_iter().map(|(method, pattern, operation)| {
-        let of_this = |case: &&super::case::Case| {
-            case.request.method == method
-                && contract::route_of(document, &case.request.target).is_some_and(|(route, _)| route == pattern)
-        };
-        let case = sound
+        let (_, case) = by_route
             .iter()
-            .find(of_this)
+            .find(|(route, case)| *route == pattern && case.request.method == method)
             .unwrap_or_else(|| panic!("valid.txt has no request for {method} {pattern}"));
         let parameters = operation["parameters"].as_array().unwrap().iter().map(|parameter| {
             let parameter = resolved(document, parameter);
