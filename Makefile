@@ -24,7 +24,7 @@ test-long: ## run the long tests on the optimised build: every fault, simulation
 
 torture: test-long ## the same as test-long
 
-compare: ## benchmark Quorate against etcd, JetStream, PostgreSQL and a bare handler (half an hour after three builds; FLAGS='--rounds 1')
+compare: ## benchmark Quorate against etcd, JetStream, PostgreSQL and a bare handler (an hour after three builds; FLAGS='--rounds 1')
 	@bash cluster-scripts/compare $(FLAGS)
 
 install: ## install the optimised program into ~/.cargo/bin, or $CARGO_HOME/bin

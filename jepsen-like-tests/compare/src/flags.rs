@@ -19,8 +19,8 @@ const THREADS_MAX: u64 = 64;
 const ROOMS_MAX: u64 = 1000;
 
 const EXAMPLES: &str = "Examples:
-  compare                                              everything: up to half an hour
-  compare --rounds 1 --duration 2s                     a quick first run
+  compare                                              everything: about an hour
+  compare --rounds 1 --duration 2s --sustain 5s        a quick first run
   compare --only quorate,bare --work write-64,write-256
   compare --work silent-leader --rounds 1 --pauses 5   only the time to replace a leader
   compare --out figures                                compare.json, compare.md and compare.svg in figures/
@@ -61,9 +61,15 @@ pub(crate) struct Run {
     /// Number of rounds. Each system runs once per round, and the report shows the medians
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=ROUNDS_MAX))]
     pub(crate) rounds: u64,
-    /// How long to measure each workload, such as 500ms, 2.5s or 1m. A number without a unit means seconds
+    /// How long to measure each short workload, such as 500ms, 2.5s or 1m. A number without a unit means seconds
     #[arg(long, value_name = "TIME", default_value = "4s", value_parser = parse_time)]
     pub(crate) duration: Duration,
+    /// How long to measure each sustained workload
+    #[arg(long, value_name = "TIME", default_value = "1m", value_parser = parse_time)]
+    pub(crate) sustain: Duration,
+    /// How many of the rounds include the sustained workloads
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(0..=ROUNDS_MAX))]
+    pub(crate) sustained_rounds: u64,
     /// How long to run each workload before measuring it
     #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse_time)]
     pub(crate) warm_up: Duration,
@@ -121,10 +127,15 @@ impl Run {
             .collect()
     }
 
-    /// Returns the selected workloads that this system supports, in order.
+    /// Returns the selected workloads that this system supports, and those that they need, in order.
     pub(crate) fn workloads(&self, subject: SystemKind) -> Vec<Workload> {
         let all = Workload::ALL.into_iter().filter(|work| subject.supports(*work));
-        all.filter(|work| self.work.is_empty() || self.work.contains(work))
+        let needs_top_rate = self
+            .work
+            .iter()
+            .any(|work| work.needs_top_rate() && subject.supports(*work));
+        let is_needed = |work: Workload| needs_top_rate && work == Workload::Sustained256;
+        all.filter(|work| self.work.is_empty() || self.work.contains(work) || is_needed(*work))
             .collect()
     }
 }

@@ -16,6 +16,7 @@ mod machine;
 mod report;
 mod run;
 mod servers;
+mod sustained;
 mod system_kind;
 mod systems;
 mod targets;

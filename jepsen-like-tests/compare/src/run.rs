@@ -13,11 +13,12 @@ use crate::flags::Run;
 use crate::machine::{self, Machine};
 use crate::report::{Report, Settings};
 use crate::servers::{find, version};
+use crate::sustained;
 use crate::system_kind::SystemKind;
 use crate::systems::{
     Bare, Etcd, Nats, Postgres, Program, Quorate, RunSettings, Search, SyncMode, System, beside_this_program,
 };
-use crate::workload::{VALUE_BYTES, Workload};
+use crate::workload::{STEADY_PER_SECOND, VALUE_BYTES, Workload};
 
 /// The rough time to start a system, create its rooms and stop it. Used to estimate the length of the run.
 const START_AND_STOP: Duration = Duration::from_secs(4);
@@ -51,6 +52,7 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
     let how = RunSettings {
         warm_up: flags.warm_up,
         duration: flags.duration,
+        per_second: STEADY_PER_SECOND,
         sample: flags.sample as usize,
         rooms: flags.rooms as usize,
         pauses: flags.pauses,
@@ -59,25 +61,45 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
     let mut done = 0;
     loop {
         for (subject, works) in rotated(&order, done) {
-            let mut system = participants.start(*subject, flags, answers.as_ref()).await?;
-            for work in works {
-                let context = || format!("{}: {}", subject.title(), work.title());
-                let result = if *work == Workload::SilentLeader {
-                    let outages = system.pause_leader(&how).await.with_context(context)?;
-                    figures.add_outages(*subject, &outages);
-                    describe_outages(&outages)
-                } else {
-                    let sample = system.run_workload(*work, &how).await.with_context(context)?;
-                    let result = describe_sample(&sample);
-                    figures.add(*subject, *work, sample);
-                    result
-                };
+            let start = async || participants.start(*subject, flags, answers.as_ref()).await;
+            let context = |work: Workload| format!("{}: {}", subject.title(), work.title());
+            let print = |work: Workload, result: String| {
                 let (round, rounds, subject, work) = (done + 1, flags.rounds, subject.title(), work.title());
-                print_progress(&format!("round {round}/{rounds}  {subject:<22}  {work:<42}  {result}"));
+                print_progress(&format!("round {round}/{rounds}  {subject:<22}  {work:<44}  {result}"));
+            };
+            let (short, long) = works.split_at(works.partition_point(|work| !work.is_sustained()));
+            if !short.is_empty() {
+                let mut system = start().await?;
+                for &work in short {
+                    if work == Workload::SilentLeader {
+                        let outages = system.pause_leader(&how).await.context(context(work))?;
+                        print(work, describe_outages(&outages));
+                        figures.add_outages(*subject, &outages);
+                    } else {
+                        let sample = system.run_workload(work, &how).await.context(context(work))?;
+                        print(work, describe_sample(&sample));
+                        figures.add(*subject, work, sample);
+                    }
+                }
             }
-            drop(system);
-            // Flush this system's dirty pages, so that they are not written while the next one is measured.
-            tokio::task::spawn_blocking(nix::unistd::sync).await?;
+            for &work in long.iter().filter(|_| done < flags.sustained_rounds) {
+                let measure = async |how: &RunSettings| {
+                    let sample = start().await?.run_workload(work, how).await?;
+                    print(work, describe_sample(&sample));
+                    Ok(sample)
+                };
+                let how = RunSettings {
+                    duration: flags.sustain,
+                    ..how
+                };
+                let top = [Workload::Sustained64, Workload::Sustained256]
+                    .into_iter()
+                    .filter_map(|work| Some(figures.medians(*subject, work)?.per_second))
+                    .reduce(f64::max);
+                if let Some(sample) = sustained::run(work, how, top, measure).await.context(context(work))? {
+                    figures.add(*subject, work, sample);
+                }
+            }
         }
         done += 1;
         let report = Report::new(
@@ -106,19 +128,28 @@ fn rotated<T>(order: &[T], round: u64) -> impl Iterator<Item = &T> {
 }
 
 fn minutes(flags: &Run, order: &[(SystemKind, Vec<Workload>)]) -> u64 {
+    let rounds = flags.rounds as u32;
+    let sustained = (flags.sustain + START_AND_STOP) * rounds.min(flags.sustained_rounds as u32);
     let time = |work: &Workload| match work {
-        Workload::SilentLeader => PAUSE * flags.pauses as u32,
-        _ => flags.warm_up + flags.duration + AFTER_WORKLOAD,
+        Workload::SilentLeader => PAUSE * flags.pauses as u32 * rounds,
+        // Most systems need two or three tries.
+        Workload::SustainedRate => sustained * 5 / 2,
+        Workload::SustainedLong => sustained * sustained::LONG_TIMES,
+        _ if work.is_sustained() => sustained,
+        _ => (flags.warm_up + flags.duration + AFTER_WORKLOAD) * rounds,
     };
     let works: Duration = order.iter().flat_map(|(_, works)| works).map(time).sum();
-    let round = works + START_AND_STOP * order.len() as u32;
-    (round.as_secs() * flags.rounds).div_ceil(60)
+    (works + START_AND_STOP * order.len() as u32 * rounds)
+        .as_secs()
+        .div_ceil(60)
 }
 
 fn settings(flags: &Run, rounds_done: u64) -> Settings {
     Settings {
         rounds: rounds_done,
         duration_s: flags.duration.as_secs_f64(),
+        sustained_rounds: rounds_done.min(flags.sustained_rounds),
+        sustain_s: flags.sustain.as_secs_f64(),
         warm_up_s: flags.warm_up.as_secs_f64(),
         rooms: flags.rooms,
         feed_rooms: flags.feed_rooms.min(flags.rooms),
@@ -258,6 +289,8 @@ impl Participants {
         flags: &Run,
         answers: Option<&RecordedResponses>,
     ) -> Result<Box<dyn System>> {
+        // Flush the previous system's dirty pages, so that they are not written while this one is measured.
+        tokio::task::spawn_blocking(nix::unistd::sync).await?;
         let program = &self.programs[&subject];
         let (rooms, feed_rooms) = (flags.rooms as usize, flags.feed_rooms as usize);
         let started: Result<Box<dyn System>> = match subject {

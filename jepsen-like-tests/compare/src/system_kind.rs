@@ -10,7 +10,7 @@ use crate::workload::Workload;
 pub(crate) enum SystemKind {
     /// Three nodes of `quorate`
     Quorate,
-    /// Like `quorate`, but with `--search off`. Runs only the batches
+    /// Like `quorate`, but with `--search off`. Runs only the batches and sustained-64
     QuorateNoSearch,
     /// A single axum process that syncs batches of writes to one file, and serves reads from memory
     Bare,
@@ -51,7 +51,8 @@ impl SystemKind {
     pub(crate) fn supports(self, work: Workload) -> bool {
         match self {
             SystemKind::Quorate => true,
-            SystemKind::QuorateNoSearch => work.is_batch(),
+            _ if work == Workload::SustainedLong => false,
+            SystemKind::QuorateNoSearch => work.is_batch() || work == Workload::Sustained64,
             SystemKind::Bare => (work.is_single_write() && work != Workload::Write1024) || work.is_read(),
             SystemKind::Etcd => !work.is_batch(),
             SystemKind::Postgres => work.is_single_write() || work.is_read(),

@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use crate::figures::{Figures, Medians, Outages};
+use crate::sustained::P99_MS_MAX;
 use crate::system_kind::SystemKind;
 use crate::workload::Workload;
 
@@ -208,6 +209,25 @@ pub(crate) fn targets(figures: &Figures) -> Vec<Target> {
         let what = format!("{what}: messages a second, the best of those measured");
         list.push(Target::new(what, Comparison::AtLeast, bound, rates.reduce(f64::max)));
     }
+    for work in [Workload::Sustained64, Workload::Sustained256] {
+        for (other, bound) in [(SystemKind::Etcd, 2.5), (SystemKind::Postgres, 1.5)] {
+            let what = format!("{}: rate, divided by {}'s", work.title(), other.title());
+            list.push(Target::new(what, Comparison::AtLeast, bound, rate(work, other)));
+        }
+    }
+    let work = Workload::Sustained64;
+    list.push(Target::new(
+        format!("{}: CPU time, divided by that without search", work.title()),
+        Comparison::AtMost,
+        1.2,
+        ratio(work, SystemKind::QuorateNoSearch, work, |medians| medians.servers_us),
+    ));
+    list.push(Target::new(
+        format!("{}: p99 in ms", Workload::SustainedLong.title()),
+        Comparison::AtMost,
+        P99_MS_MAX,
+        find(SystemKind::Quorate, Workload::SustainedLong).map(|medians| medians.p99_ms),
+    ));
     list
 }
 
@@ -230,7 +250,7 @@ mod tests {
             list.iter().all(|target| target.verdict == Verdict::NotMeasured),
             "{list:?}"
         );
-        assert_eq!(list.len(), 24);
+        assert_eq!(list.len(), 30);
     }
 
     #[test]

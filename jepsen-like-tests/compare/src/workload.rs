@@ -14,9 +14,10 @@ pub(crate) const PAGE: u32 = 50;
 /// other systems, which send many requests over one connection.
 pub(crate) const SOCKETS: usize = 64;
 /// The rate of [`Workload::WriteSteady`].
-const STEADY_PER_SECOND: f64 = 1000.0;
+pub(crate) const STEADY_PER_SECOND: f64 = 1000.0;
 
-/// A workload. The variants are in running order. Batches come last, because they leave the most background work.
+/// A workload. The variants are in running order. Batches leave the most background work, so only the sustained
+/// workloads follow them. Each of those gets a new cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub(crate) enum Workload {
     /// One client writes, one message or value at a time
@@ -55,10 +56,22 @@ pub(crate) enum Workload {
     /// 16 batches of 100 messages are in flight over 8 WebSockets
     #[value(name = "batch-ws-16")]
     BatchWs16,
+    /// 64 clients write for a minute
+    #[value(name = "sustained-64")]
+    Sustained64,
+    /// 256 clients write for a minute
+    #[value(name = "sustained-256")]
+    Sustained256,
+    /// The highest constant rate whose p99 stays below 50 ms for a minute: 90, 70, 50, 30 or 10 % of the top rate
+    #[value(name = "sustained-rate")]
+    SustainedRate,
+    /// Five minutes at 70 % of the top rate, which is the higher of sustained-64 and sustained-256
+    #[value(name = "sustained-long")]
+    SustainedLong,
 }
 
 impl Workload {
-    pub(crate) const ALL: [Workload; 12] = [
+    pub(crate) const ALL: [Workload; 16] = [
         Workload::Write1,
         Workload::WriteSteady,
         Workload::Write64,
@@ -71,6 +84,10 @@ impl Workload {
         Workload::Batch8,
         Workload::Batch16,
         Workload::BatchWs16,
+        Workload::Sustained64,
+        Workload::Sustained256,
+        Workload::SustainedRate,
+        Workload::SustainedLong,
     ];
 
     /// Returns the name that the command line uses.
@@ -94,6 +111,10 @@ impl Workload {
             Workload::Batch8 => "batches of 100, 8 clients",
             Workload::Batch16 => "batches of 100, 16 clients",
             Workload::BatchWs16 => "batches of 100, 16 in flight on WebSockets",
+            Workload::Sustained64 => "sustained, 64 clients",
+            Workload::Sustained256 => "sustained, 256 clients",
+            Workload::SustainedRate => "sustained, highest rate with p99 below 50 ms",
+            Workload::SustainedLong => "sustained five times as long, at 70 %",
         }
     }
 
@@ -102,8 +123,12 @@ impl Workload {
         match self {
             Workload::Write1 => 1,
             Workload::SilentLeader => unreachable!("writes to a silent leader have no fixed number of clients"),
-            Workload::WriteSteady | Workload::Write64 | Workload::ReadOne | Workload::ReadPage => 64,
-            Workload::Write256 => 256,
+            Workload::WriteSteady
+            | Workload::Write64
+            | Workload::ReadOne
+            | Workload::ReadPage
+            | Workload::Sustained64 => 64,
+            Workload::Write256 | Workload::Sustained256 | Workload::SustainedRate | Workload::SustainedLong => 256,
             Workload::Write1024 => 1024,
             Workload::Lock200 => 200,
             Workload::Batch8 => 8,
@@ -111,10 +136,11 @@ impl Workload {
         }
     }
 
-    pub(crate) fn load(self) -> Load {
+    /// `per_second` is for the workloads with a constant rate.
+    pub(crate) fn load(self, per_second: f64) -> Load {
         match self {
-            Workload::WriteSteady => Load::Open {
-                per_second: STEADY_PER_SECOND,
+            Workload::WriteSteady | Workload::SustainedRate | Workload::SustainedLong => Load::Open {
+                per_second,
                 in_flight: self.clients(),
             },
             _ => Load::Closed {
@@ -128,7 +154,16 @@ impl Workload {
         matches!(
             self,
             Workload::Write1 | Workload::WriteSteady | Workload::Write64 | Workload::Write256 | Workload::Write1024
-        )
+        ) || self.is_sustained()
+    }
+
+    pub(crate) fn is_sustained(self) -> bool {
+        self >= Workload::Sustained64
+    }
+
+    /// Returns whether the workload's rate is a share of the system's top rate.
+    pub(crate) fn needs_top_rate(self) -> bool {
+        matches!(self, Workload::SustainedRate | Workload::SustainedLong)
     }
 
     pub(crate) fn is_read(self) -> bool {

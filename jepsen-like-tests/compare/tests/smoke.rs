@@ -46,7 +46,7 @@ fn entries(dir: &Path) -> Vec<std::path::PathBuf> {
 fn quorate_and_the_bare_handler_are_compared() {
     let (dir, out) = (dir(), dir());
     let line = format!(
-        "--only quorate,quorate-no-search,bare --rounds 1 --pauses 1 --duration 700ms --warm-up 200ms --rooms 3 --sample 50 --out {}",
+        "--only quorate,quorate-no-search,bare --rounds 1 --sustained-rounds 0 --pauses 1 --duration 700ms --warm-up 200ms --rooms 3 --sample 50 --out {}",
         out.path().display()
     );
     let output = run(dir.path(), &line);
@@ -92,8 +92,8 @@ fn quorate_and_the_bare_handler_are_compared() {
     };
     assert_eq!(
         verdicts("not_measured"),
-        17,
-        "those that need etcd, JetStream or PostgreSQL: {json}"
+        23,
+        "those that need etcd, JetStream, PostgreSQL or a sustained run: {json}"
     );
     let markdown = std::fs::read_to_string(out.path().join("compare.md")).expect("it was written");
     assert!(
@@ -108,6 +108,19 @@ fn quorate_and_the_bare_handler_are_compared() {
         "{stdout}"
     );
     assert_eq!(entries(dir.path()), [] as [std::path::PathBuf; 0], "nothing is left");
+}
+
+#[test]
+fn a_run_at_a_share_of_the_top_rate_measures_that_rate_first() {
+    let dir = dir();
+    let output = run(
+        dir.path(),
+        "--only quorate --rounds 1 --work sustained-long --sustain 1s",
+    );
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(0), "{stderr}");
+    let (_, rest) = stderr.split_once("sustained, 256 clients").expect("it has run");
+    assert!(rest.contains("at 70 %"), "{stderr}");
 }
 
 #[test]
@@ -139,7 +152,7 @@ fn an_interrupted_run_leaves_nothing_behind() {
 fn postgresql_is_driven_where_it_is_installed() {
     let (dir, out) = (dir_for_all(), dir());
     let line = format!(
-        "--only postgres --rounds 1 --duration 500ms --warm-up 100ms --rooms 3 --sample 50 --out {}",
+        "--only postgres --rounds 1 --sustained-rounds 0 --duration 500ms --warm-up 100ms --rooms 3 --sample 50 --out {}",
         out.path().display()
     );
     let output = run(dir.path(), &line);

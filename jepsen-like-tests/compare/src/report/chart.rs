@@ -20,14 +20,23 @@ pub(super) fn svg(figures: &Figures) -> String {
     };
     let medians =
         |work, unit, figure: fn(Medians) -> f64| panel(work, unit, &|system| figures.medians(system, work).map(figure));
+    let longer = |sustained, short| match figures.cells().any(|(work, ..)| work == sustained) {
+        true => sustained,
+        false => short,
+    };
     let rate = "writes a second (more is better)";
     let cpu = "CPU µs of all servers for one write (less is better)";
     let gap = "ms without an acknowledged write (less is better)";
     let panels = [
         medians(Workload::Write1, "p50 in µs (less is better)", |of| of.p50_ms * 1e3),
         medians(Workload::WriteSteady, cpu, |of| of.servers_us),
-        medians(Workload::Write64, rate, |of| of.per_second),
-        medians(Workload::Write256, rate, |of| of.per_second),
+        medians(longer(Workload::Sustained64, Workload::Write64), rate, |of| {
+            of.per_second
+        }),
+        medians(longer(Workload::Sustained256, Workload::Write256), rate, |of| {
+            of.per_second
+        }),
+        medians(Workload::SustainedRate, rate, |of| of.per_second),
         panel(Workload::SilentLeader, gap, &|system| {
             figures.outages(system).map(|outages| outages.median_ms())
         }),

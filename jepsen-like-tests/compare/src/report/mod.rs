@@ -22,6 +22,8 @@ pub(crate) struct Settings {
     /// The number of finished rounds.
     pub(crate) rounds: u64,
     pub(crate) duration_s: f64,
+    pub(crate) sustained_rounds: u64,
+    pub(crate) sustain_s: f64,
     pub(crate) warm_up_s: f64,
     pub(crate) rooms: u64,
     /// The number of rooms whose messages Quorate's feeds deliver.
@@ -224,7 +226,8 @@ impl<'a> Report<'a> {
             "{commit}{} cores ({}), {} MB of memory, Linux {}, {}; 4 KiB appended and synced (fdatasync) take {:.0} µs at the median, \
              {:.0} µs at p99; load average {} before and {} after. Servers and generator ({} thread{}) share the machine. {} \
              round{} of {} s after {} s of warm-up, medians; values of {} bytes, {} rooms; up to {} of what was acknowledged in each work and \
-             round read back. CPU time counts until every node has caught up. Quorate's feeds deliver the messages of {} room{}.",
+             round read back. CPU time counts until every node has caught up. Quorate's feeds deliver the messages of {} room{}. \
+             Sustained workloads run for {} s on a new cluster, in {} round{}.",
             machine.cores,
             machine.processor,
             machine.memory_mb,
@@ -245,6 +248,9 @@ impl<'a> Report<'a> {
             settings.sample,
             settings.feed_rooms,
             plural(settings.feed_rooms),
+            settings.sustain_s,
+            settings.sustained_rounds,
+            plural(settings.sustained_rounds),
         )
     }
 }
@@ -332,6 +338,8 @@ mod tests {
     const SETTINGS: Settings = Settings {
         rounds: 3,
         duration_s: 8.0,
+        sustained_rounds: 1,
+        sustain_s: 60.0,
         warm_up_s: 1.0,
         rooms: 10,
         feed_rooms: 1,

@@ -31,7 +31,7 @@ pub(super) async fn measure(
     catch_up: impl Future<Output = Result<()>>,
 ) -> Result<Sample> {
     let plan = Plan {
-        load: work.load(),
+        load: work.load(how.per_second),
         warm_up: how.warm_up,
         duration: how.duration,
         answer_within: ANSWER_WITHIN,
@@ -146,6 +146,7 @@ mod tests {
         let how = RunSettings {
             warm_up: Duration::ZERO,
             duration: Duration::from_millis(200),
+            per_second: 1.0,
             sample: 5,
             rooms: 1,
             pauses: 1,

@@ -34,6 +34,8 @@ pub(crate) const FIRST_SEQ: u64 = MESSAGES + 1;
 pub(crate) struct RunSettings {
     pub(crate) warm_up: Duration,
     pub(crate) duration: Duration,
+    /// The rate of a workload that has a constant one.
+    pub(crate) per_second: f64,
     pub(crate) sample: usize,
     pub(crate) rooms: usize,
     pub(crate) pauses: u64,

@@ -206,7 +206,7 @@ pub(super) async fn over_http(
     catch_up: impl Future<Output = Result<()>>,
 ) -> Result<Sample> {
     match work {
-        Workload::Write1 | Workload::WriteSteady | Workload::Write64 | Workload::Write256 => {
+        _ if work.is_single_write() => {
             measure(
                 Sends::new(Transport::Http(http), stage, false),
                 work,
