@@ -3,14 +3,16 @@
 //! In a Matrix room the levels decide, and roles follow from them. In a native room the roles decide, and are shown as
 //! the levels 100, 50 and 0.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use serde_json::{Value, json};
 
 use crate::access::event_kinds::{
     ENCRYPTION, GUEST_ACCESS, HISTORY_VISIBILITY, JOIN_RULES, POWER_LEVELS, REACTION, REDACTION, SERVER_ACL, TOMBSTONE,
 };
-use crate::access::room_state::{self, state_content, state_event};
+use crate::access::room_state::{self, state_event};
 use crate::engine::prelude::*;
 use crate::engine::version::WRITE_GATE;
 use crate::entity::{Role, RoomKind, Senders};
@@ -103,9 +105,28 @@ pub(crate) fn changed_keys<'a>(before: &'a Value, after: &'a Value) -> BTreeSet<
     all.filter(|key| before[key] != after[key]).collect()
 }
 
+/// Returns the content of the room's power levels.
+pub(crate) fn current<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Arc<Value>, Fatal> {
+    let event = state_event(read, room, POWER_LEVELS, "")?;
+    Ok(parse(event.as_ref().map_or("{}", |(_, event)| event.inline_content())))
+}
+
+/// Parses levels, and remembers the last ones. They can list thousands of users, and a command asks for them once for
+/// each of its members or events. The result depends only on the text, so all nodes agree.
+fn parse(text: &str) -> Arc<Value> {
+    thread_local! {
+        static LAST: RefCell<Option<(String, Arc<Value>)>> = const { RefCell::new(None) };
+    }
+    LAST.with_borrow_mut(|last| {
+        let known = last.take().filter(|(known, _)| known.as_str() == text);
+        let entry = known.unwrap_or_else(|| (text.to_owned(), Arc::new(room_state::parse(text))));
+        Arc::clone(&last.insert(entry).1)
+    })
+}
+
 /// A caller's power in a room.
 pub(crate) struct Power {
-    pub(crate) levels: Value,
+    pub(crate) levels: Arc<Value>,
     own: i64,
     /// The level and the role of the user whom the caller acts on.
     target: i64,
@@ -118,7 +139,7 @@ impl Power {
         who: &AuthenticatedCaller,
         room: &RoomNameRow,
     ) -> Result<Self, Fatal> {
-        let levels = state_content(read, room.room, POWER_LEVELS)?;
+        let levels = current(read, room.room)?;
         let own = match room.is_matrix.0 {
             _ if who.is_admin() => i64::MAX,
             true => level_of_user(&levels, &room_state::id_of(read, who.id)?, who.is_guest),
@@ -188,7 +209,7 @@ impl Power {
     /// Returns whether the caller, who has the id `own_id`, may replace the levels. Nobody changes a level from or to
     /// one above their own, or the level of another user who has the same.
     pub(crate) fn may_replace_levels(&self, own_id: &str, after: &Value) -> bool {
-        let before = &self.levels;
+        let before = &*self.levels;
         let may_change =
             |from: &Value, to: &Value| from == to || [from, to].iter().all(|it| self.reaches(it, i64::MIN));
         let may_change_map = |name: &&str| {
@@ -310,5 +331,5 @@ pub(crate) fn role_set_since<V: View>(
         state_event(read, room, POWER_LEVELS, "")?,
     );
     let changed = event.filter(|(point, _)| point.rev > rev);
-    Ok(changed.map(|(_, event)| role_of(&room_state::parse(event.inline_content())["users"][&id])))
+    Ok(changed.map(|(_, event)| role_of(&parse(event.inline_content())["users"][&id])))
 }

@@ -52,13 +52,13 @@ pub(crate) fn record<V: View>(context: &mut Context<'_, V>, user: UserId, what: 
         return Ok(());
     }
     let range = KeyGroup::of::<at::Own>(user).range(context.space);
-    let newest = context.state.scan(&range.start, &range.end, true, 1)?;
-    let newest = newest.first().map(|(key, _)| at::Own::decode(key)).transpose()?;
+    let newest = context.state.last_written(&range.start, &range.end);
+    let newest = newest.map(at::Own::decode).transpose()?;
     let index = match newest {
         Some(newest) if newest.rev == context.rev => newest.index + 1,
         _ => 0,
     };
-    if newest.is_some() && index == 0 {
+    if index == 0 {
         let start = journal::start(context.state, context.space)?.unwrap_or(Revision(0));
         for (key, _) in context.state.scan(&range.start, &range.end, false, SWEPT_MAX)? {
             let mark = at::Own::decode(&key)?;

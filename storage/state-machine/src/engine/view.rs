@@ -239,6 +239,15 @@ impl<V: View> Overlay<V> {
         }
     }
 
+    /// Returns the last key with `from <= key < to` to which the overlay has given a value. The base has no keys of the
+    /// current revision, so for those this saves a backward scan, the dearest kind of read.
+    pub(crate) fn last_written(&self, from: &[u8], to: &[u8]) -> Option<&[u8]> {
+        let mut written = self.writes.range::<[u8], _>(span(from, to));
+        written
+            .rfind(|(_, value)| value.is_some())
+            .map(|(key, _)| key.as_slice())
+    }
+
     pub fn savepoint(&mut self) -> Savepoint {
         let savepoint = Savepoint {
             undo: self.undo.len(),

@@ -440,13 +440,11 @@ impl<V: View> Timeline<'_, '_, V> {
 
     pub(super) fn mirror_role(&mut self, user: UserId, role: Role, is_matrix: bool) -> Result<(), Fatal> {
         let read = self.context.read();
-        let (id, mut content) = (
-            room_state::id_of(&read, user)?,
-            state_content(&read, self.room, POWER_LEVELS)?,
-        );
-        if levels::role_of(&content["users"][&id]) == role {
+        let (id, current) = (room_state::id_of(&read, user)?, levels::current(&read, self.room)?);
+        if levels::role_of(&current["users"][&id]) == role {
             return Ok(());
         }
+        let mut content = Value::clone(&current);
         let mut listed = content["users"].as_object().cloned().unwrap_or_default();
         listed.remove(&id);
         if is_matrix || (role != Role::Member && listed.len() < LISTED_USERS_MAX) {

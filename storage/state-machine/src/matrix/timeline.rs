@@ -95,8 +95,15 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         let (room, mut point) = (self.room, Point::first_event(self.rev));
         if self.row.event_rev >= self.rev {
             let [from, to] = [point, Point::after(self.rev)].map(|point| at::Timeline { room, point });
-            let last = self.context.read().unrestricted().rows(from..to, true, 1)?.pop();
-            point = last.map_or(point, |(last, _)| last.point.next());
+            let last = if self.rev == self.context.rev {
+                let [from, to] = [from, to].map(|key| key.encode(self.context.space));
+                let key = self.context.state.last_written(&from, &to);
+                key.map(at::Timeline::decode).transpose()?
+            } else {
+                let last = self.context.read().unrestricted().rows(from..to, true, 1)?.pop();
+                last.map(|(key, _)| key)
+            };
+            point = last.map_or(point, |last| last.point.next());
         }
         let mut event = TimelineRow {
             sender: self.sender,

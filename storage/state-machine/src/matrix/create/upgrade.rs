@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{CreateMatrixRoom, room_versions};
 use crate::access::bans::BanRow;
-use crate::access::event_ids::{self, EventId};
+use crate::access::event_ids::{self, EventId, Point};
 use crate::access::event_kinds::*;
 use crate::access::history::{Membership, PredecessorRow};
 use crate::access::levels::{self, Power};
@@ -118,8 +118,8 @@ impl Rules for UpgradeRoom {
         let created = CreateMatrixRoom::new(&create, &power.levels).apply(context)?;
         let name = copy_settings(context, &found, new)?;
         copy_state(context, old, new, before["type"] == "m.space")?;
-        copy_bans(context, old, new)?;
-        record_authors(context, new, row)?;
+        let bans = copy_bans(context, old, new)?;
+        record_authors(context, new, row, bans)?;
         directory::move_listing(context, old, new)?;
         close(context, old, &power, &name)?;
         Ok(created)
@@ -179,19 +179,30 @@ fn copy_state<V: View>(context: &mut Context<'_, V>, room: RoomId, new: RoomId, 
         };
         quota::charge_messages(context, 0, text.len())?;
         let point = Timeline::require(context, new)?.put_state(kind, &key, &parse(&text))?;
-        uploads::attach(context, new, point)?;
+        if uploads::may_be_named_in(text.as_bytes()) {
+            uploads::attach(context, new, point)?;
+        }
     }
     Ok(())
 }
 
+/// An event of the old room, and its copy in the new one.
+struct CopiedEvent {
+    kind: &'static str,
+    original: Point,
+    sender: UserId,
+    copy: Point,
+}
+
 /// Copies the bans with their ends, also those of deleted accounts. The caller is the sender of their events.
-fn copy_bans<V: View>(context: &mut Context<'_, V>, old: RoomId, room: RoomId) -> Result<(), Stop> {
+fn copy_bans<V: View>(context: &mut Context<'_, V>, old: RoomId, room: RoomId) -> Result<Vec<CopiedEvent>, Stop> {
     let with_user = |key: &[u8], row: BanRow| Ok((at::Ban::decode(key)?.user, row));
     let mut bans = context
         .read()
         .map_group(&KeyGroup::of::<at::Ban>(old), BANS_MAX + 1, with_user)?;
     MatrixRefusal::TooManyBans.unless(bans.len() <= BANS_MAX)?;
     bans.retain(|(_, ban)| ban.expires_ms.is_none_or(|end| end > context.now_ms()));
+    let mut copies = Vec::new();
     for (user, ban) in bans {
         context.put_invisible(at::Ban { room, user }, &ban);
         let member = context.read().row(at::MatrixMember { user, room: old })?;
@@ -203,31 +214,50 @@ fn copy_bans<V: View>(context: &mut Context<'_, V>, old: RoomId, room: RoomId) -
             let event = context.read().unrestricted().require(key)?;
             quota::charge_messages(context, 0, event.inline_content().len())?;
             let mut timeline = Timeline::require(context, room)?;
-            timeline.put_member(user, Membership::Ban, parse(event.inline_content()))?;
-            timeline.mirror_member(user)?;
+            copies.push(CopiedEvent {
+                kind: MEMBER,
+                original: member.event,
+                sender: event.sender,
+                copy: timeline.put_member(user, Membership::Ban, parse(event.inline_content()))?,
+            });
+            // This sets the ban's timer.
+            if ban.expires_ms.is_some() {
+                timeline.mirror_member(user)?;
+            }
         }
     }
-    Ok(())
+    Ok(copies)
 }
 
 /// Notes who has written each copy, also over several upgrades.
-fn record_authors<V: View>(context: &mut Context<'_, V>, room: RoomId, mut row: PredecessorRow) -> Result<(), Fatal> {
+fn record_authors<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    mut row: PredecessorRow,
+    mut copies: Vec<CopiedEvent>,
+) -> Result<(), Fatal> {
     let (read, mut title_author) = (context.read(), None);
     let earlier = read
         .row(at::Predecessor { room: row.room })?
         .map(|row| row.authors)
         .unwrap_or_default();
-    let name_of_ban = |key: &[u8], _: BanRow| Ok((MEMBER, at::Ban::decode(key)?.user.to_string()));
-    let bans = read.map_group(&KeyGroup::of::<at::Ban>(room), BANS_MAX, name_of_ban)?;
-    for (kind, key) in COPIED.map(|kind| (kind, String::new())).into_iter().chain(bans) {
-        if let Some((point, original)) = state_event(&read, row.room, kind, &key)?
-            && let Some((copy, _)) = state_event(&read, room, kind, &key)?
+    for kind in COPIED {
+        if let Some((original, event)) = state_event(&read, row.room, kind, "")?
+            && let Some((copy, _)) = state_event(&read, room, kind, "")?
         {
-            let author = earlier.get(&point).copied().unwrap_or(original.sender);
-            row.authors
-                .extend((author != context.caller.id).then_some((copy, author)));
-            title_author = title_author.or((kind == NAME).then_some(author));
+            copies.push(CopiedEvent {
+                kind,
+                original,
+                sender: event.sender,
+                copy,
+            });
         }
+    }
+    for event in copies {
+        let author = earlier.get(&event.original).copied().unwrap_or(event.sender);
+        row.authors
+            .extend((author != context.caller.id).then_some((event.copy, author)));
+        title_author = title_author.or((event.kind == NAME).then_some(author));
     }
     context.put_invisible(at::Predecessor { room }, &row);
     let authors = context
@@ -265,7 +295,7 @@ fn close<V: View>(context: &mut Context<'_, V>, room: RoomId, power: &Power, suc
         context.read().room(room)?,
         room_state::id_of(&context.read(), context.caller.id)?,
     );
-    let mut closed = power.levels.clone();
+    let mut closed = Value::clone(&power.levels);
     levels::set_replaced(&mut closed);
     if power.may_set_state(POWER_LEVELS) && power.may_replace_levels(&own_id, &closed) {
         Timeline::require(context, room)?.put_state(POWER_LEVELS, "", &closed)?;
