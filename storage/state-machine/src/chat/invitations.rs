@@ -17,6 +17,14 @@ use crate::policy::quota::{self, Quota};
 
 /// The maximum number of invitations per room, and also per user. Each of these lists is read or deleted in one step.
 pub const INVITATIONS_MAX: usize = 1000;
+/// The cluster version from which there are [`InvitationCountRow`]s.
+const COUNTS: u32 = 6;
+/// Fewer invitations of a user than this are counted by reading them.
+const COUNT_STORED_MIN: usize = 8;
+
+/// Saves a new invitation from reading all earlier ones of its user.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct InvitationCountRow(u32);
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct InvitationRow {
@@ -101,14 +109,20 @@ pub(crate) fn create<V: View>(
     (room, room_name): (RoomId, String),
     user: UserId,
 ) -> Result<(), Stop> {
-    for group in [
-        KeyGroup::of::<at::Invitation>(room),
-        KeyGroup::of::<at::UserInvitation>(user),
-    ] {
-        if is_full(context, &group)? {
-            let invitations_max = INVITATIONS_MAX as u64;
-            return Err(Refusal::TooManyInvitations { invitations_max }.into());
-        }
+    if count_rows(context, &KeyGroup::of::<at::Invitation>(room))? == INVITATIONS_MAX {
+        return Err(too_many());
+    }
+    create_within_limit(context, (room, room_name), user)
+}
+
+/// Like [`create`], for a room that is known to have fewer than [`INVITATIONS_MAX`].
+pub(super) fn create_within_limit<V: View>(
+    context: &mut Context<'_, V>,
+    (room, room_name): (RoomId, String),
+    user: UserId,
+) -> Result<(), Stop> {
+    if !list_for_user(context, user, room)? {
+        return Err(too_many());
     }
     let row = InvitationRow {
         by: context.caller.name.clone(),
@@ -116,7 +130,6 @@ pub(crate) fn create<V: View>(
         rev: context.rev,
     };
     context.put(at::Invitation { room, user }, &row);
-    context.put(at::UserInvitation { user, room }, &UserInvitationRow {});
     notify(context, user, room_name, true)?;
     context.announce(Change::MemberChanged(room, user))?;
     quota::charge(context, Quota::Invitations, 1)
@@ -135,7 +148,7 @@ pub(crate) fn delete<V: View>(
     context.delete(key);
     // The user was told when the room was deleted.
     if context.retained_room.is_none() {
-        context.delete(at::UserInvitation { user, room });
+        unlist_for_user(context, user, room)?;
         notify(context, user, room_name.to_owned(), false)?;
     } else {
         context.touch(Touched::Invitation { user });
@@ -163,7 +176,7 @@ fn invited_to<V: View>(context: &Context<'_, V>, room: RoomId) -> Result<Vec<Use
 /// Takes the invitations to a room that is being deleted from their users. The room's own rows of them stay.
 pub(crate) fn end_for_room<V: View>(context: &mut Context<'_, V>, room: RoomId, room_name: &str) -> Result<(), Fatal> {
     for user in invited_to(context, room)? {
-        context.delete(at::UserInvitation { user, room });
+        unlist_for_user(context, user, room)?;
         // The invitation of a retained user has ended already.
         if !is_retained(&context.read(), user)? {
             notify(context, user, room_name.to_owned(), false)?;
@@ -181,11 +194,9 @@ pub(crate) fn restore_for_room<V: View>(
 ) -> Result<(), Fatal> {
     for user in invited_to(context, room)? {
         let exists = context.read().row(at::User { user })?.is_some();
-        let is_kept = (exists || is_retained(&context.read(), user)?)
-            && !is_full(context, &KeyGroup::of::<at::UserInvitation>(user))?;
-        match is_kept {
-            true => context.put(at::UserInvitation { user, room }, &UserInvitationRow {}),
-            false => context.delete(at::Invitation { room, user }),
+        let is_kept = (exists || is_retained(&context.read(), user)?) && list_for_user(context, user, room)?;
+        if !is_kept {
+            context.delete(at::Invitation { room, user });
         }
         if is_kept && exists {
             notify(context, user, room_name.to_owned(), true)?;
@@ -197,13 +208,42 @@ pub(crate) fn restore_for_room<V: View>(
     Ok(())
 }
 
-fn is_full<V: View>(context: &Context<'_, V>, invitations: &KeyGroup) -> Result<bool, Fatal> {
-    let range = invitations.range(context.space);
-    Ok(context
-        .state
-        .scan(&range.start, &range.end, false, INVITATIONS_MAX)?
-        .len()
-        == INVITATIONS_MAX)
+/// Adds the room to the user's invitations. Returns false if the user has too many.
+fn list_for_user<V: View>(context: &mut Context<'_, V>, user: UserId, room: RoomId) -> Result<bool, Fatal> {
+    let key = at::InvitationCount { user };
+    let count = 1 + match context.read().row(key)? {
+        Some(InvitationCountRow(count)) => count as usize,
+        None => count_rows(context, &KeyGroup::of::<at::UserInvitation>(user))?,
+    };
+    if count > INVITATIONS_MAX {
+        return Ok(false);
+    }
+    if count >= COUNT_STORED_MIN && context.version >= COUNTS {
+        context.put(key, &InvitationCountRow(count as u32));
+    }
+    context.put(at::UserInvitation { user, room }, &UserInvitationRow {});
+    Ok(true)
+}
+
+fn unlist_for_user<V: View>(context: &mut Context<'_, V>, user: UserId, room: RoomId) -> Result<(), Fatal> {
+    let key = at::InvitationCount { user };
+    if let Some(InvitationCountRow(count)) = context.read().row(key)? {
+        match count as usize > COUNT_STORED_MIN {
+            true => context.put(key, &InvitationCountRow(count - 1)),
+            false => context.delete(key),
+        }
+    }
+    context.delete(at::UserInvitation { user, room });
+    Ok(())
+}
+
+fn count_rows<V: View>(context: &Context<'_, V>, invitations: &KeyGroup) -> Result<usize, Fatal> {
+    Ok(context.read().pairs(invitations, INVITATIONS_MAX)?.len())
+}
+
+fn too_many() -> Stop {
+    let invitations_max = INVITATIONS_MAX as u64;
+    Refusal::TooManyInvitations { invitations_max }.into()
 }
 
 /// Deletes the invitations that `user` got from those whom they have just blocked.

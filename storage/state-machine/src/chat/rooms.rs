@@ -328,8 +328,9 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<
         attributes,
     };
     let room = insert(context, beginning, &members)?;
+    const _: () = assert!(NEW_ROOM_MEMBERS_MAX <= invitations::INVITATIONS_MAX);
     for (_, user, _) in invited {
-        invitations::create(context, (room.id, room.room.clone()), user)?;
+        invitations::create_within_limit(context, (room.id, room.room.clone()), user)?;
     }
     Ok(Applied::new(room))
 }

@@ -62,7 +62,7 @@ use crate::chat::files::{
 };
 use crate::chat::history::periods::PeriodsRow;
 use crate::chat::history::times::BackdatedRow;
-use crate::chat::invitations::{InvitationRow, UserInvitationRow};
+use crate::chat::invitations::{InvitationCountRow, InvitationRow, UserInvitationRow};
 use crate::chat::invite_links::InviteLinkRow;
 use crate::chat::mentions::edited::{EditMentionRow, EverMentionedRow};
 use crate::chat::mentions::groups::UserGroupRow;
@@ -317,6 +317,9 @@ keys! {
     /// Marks a user who has yet to join the default rooms.
     #[doc(hidden)]
     Newcomer { user: UserId } = 0x68, NewcomerRow = 15, User;
+    /// The number of invitations of a user who has many.
+    #[doc(hidden)]
+    InvitationCount { user: UserId } = 0x45, InvitationCountRow = 15, User;
     /// A private event of the user, by revision. See [`crate::engine::private_events`].
     Own { user: UserId, rev: Revision, index: u32 } = 0x19, PrivateEventRow = 50, User => private_event / 8;
     /// A room that the user is invited to.
