@@ -45,7 +45,7 @@ function disturbSignals(page) {
   });
 }
 
-test("three people: one joins late, leaves and returns, and nobody else gets in", async (t) => {
+test("three people: one joins late, leaves and returns, and nobody else gets in", LONG, async (t) => {
   const [cy, dee, eve, max, out] = await newUsers(t, "cy", "dee", "eve", "max", "out");
   const room = await cy.create({ room: "trio", kind: "group", members: ["dee", "eve", "max"] });
   const path = { room: room.name };

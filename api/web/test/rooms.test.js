@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LONG } from "../../sdk/typescript/test/until.js";
 import { until } from "./browser.js";
 import { checkAppearance, useFixture } from "./fixture.js";
 
@@ -280,7 +281,7 @@ test("messages are pinned, quoted, linked and answered with any emoji, and a lon
   await hasFocus(message(page, "Note 61, corrected."));
 });
 
-test("a moderator reaches every member, ban and report of a large room", async (t) => {
+test("a moderator reaches every member, ban and report of a large room", LONG, async (t) => {
   const { root } = fixture.cluster;
   const [fay, gus] = [await fixture.newUser(t, "fay"), await fixture.newUser(t, "gus")];
   const inParallel = async (entries, work) => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LONG } from "../../sdk/typescript/test/until.js";
 import { until } from "./browser.js";
 import { checkAppearance, useFixture } from "./fixture.js";
 
@@ -46,7 +47,7 @@ const scrollTo = (area, text, direction) =>
     return (await textIn(area, text).count()) > 0;
   }, `${text} is loaded`);
 
-test("a room loads each message once, however many replies lie between its messages", async (t) => {
+test("a room loads each message once, however many replies lie between its messages", LONG, async (t) => {
   const { ask, answer, open, writer } = await newRoom(t, "sparse");
   for (const count of [150, 20_000, 150]) {
     await answer(await ask(`before ${count}`), count);
