@@ -89,12 +89,14 @@ async fn undelete(call: Call) -> Result<Response, Problem> {
         return Err(Problem::bad_request(format!("name: {why}")));
     }
     let deadline = call.deadline()?;
+    // A large room can only come back when its deletion has ended.
+    wait_for_steps(&call, deadline).await;
     let committed = call.write(intent, Undelete { deletion, name }).await?;
     wait_for_steps(&call, deadline).await;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
-/// Waits until a large room or user is whole, but for at most half of the time that the request has left.
+/// Waits until large rooms and users have no steps left, but for at most half of the time that the request has left.
 async fn wait_for_steps(call: &Call, deadline: Instant) {
     let left = deadline.saturating_duration_since(Instant::now());
     let ask = || {
@@ -106,7 +108,7 @@ async fn wait_for_steps(call: &Call, deadline: Instant) {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     };
-    // The undelete has succeeded in any case.
+    // The command decides the answer in any case.
     let _ = tokio::time::timeout(left / 2, finished).await;
 }
 

@@ -77,9 +77,21 @@ pub(crate) struct DeletionRow {
 }
 
 /// Queues the deletion that the command is about to make, and returns its number. `None` if undo is off.
+/// A room that needs steps is queued even then, as a deletion that is final already.
 fn enqueue<V: View>(context: &mut Context<'_, V>, subject: Subject) -> Result<Option<Revision>, Fatal> {
-    if context.version < UNDO || current(context.state, context.space)?.within_ms() == 0 {
+    if context.version < UNDO {
         return Ok(None);
+    }
+    if current(context.state, context.space)?.within_ms() == 0 {
+        let needs_steps = match subject {
+            Subject::Room(room) => context.read().tail(room)?.members > members::STEP_MEMBERS_MAX as u64,
+            Subject::User(_) => false,
+        };
+        if !needs_steps {
+            return Ok(None);
+        }
+        let rev = context.rev;
+        update(context, |row| row.expired = rev)?;
     }
     let row = DeletionRow {
         subject,
@@ -263,6 +275,8 @@ pub(crate) fn next_purge<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Optio
 /// Does one step of each kind of work that deletions and [`Undelete`] have left.
 pub(crate) fn continue_work<V: View>(context: &mut Context<'_, V>) -> Result<(), Stop> {
     match next_purge(&context.read())? {
+        // The room's memberships end first.
+        Some(Subject::Room(room)) if context.read().row(at::RoomTask { room })?.is_some() => {}
         Some(Subject::Room(room)) => rooms::purge(context, room)?,
         Some(Subject::User(user)) => users::purge(context, user)?,
         None => {}

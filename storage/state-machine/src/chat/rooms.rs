@@ -21,7 +21,7 @@ use crate::chat::refusal::ChatRefusal;
 use crate::chat::{invitations, members};
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
-use crate::engine::version::{MODERATION, OPAQUE_REFUSALS, VERSION_FIRST, WRITE_GATE};
+use crate::engine::version::{MODERATION, OPAQUE_REFUSALS, UNDO, VERSION_FIRST, WRITE_GATE};
 use crate::entity::{Join, Role, Room, RoomKind, Senders};
 use crate::limits::NEW_ROOM_MEMBERS_MAX;
 use crate::lists::audit::Field;
@@ -356,6 +356,12 @@ pub(crate) fn insert<V: View>(
     } = beginning;
     let room = context.system.next_room;
     context.system.next_room = RoomId(room.0 + 1);
+    // The members may still list a deleted room of this name.
+    if context.version >= UNDO && context.read().first(&KeyGroup::all::<at::RoomTask>())?.is_some() {
+        for (_, user, _) in members {
+            context.announce(Change::BeforeMemberRead((room, name.as_str()), *user))?;
+        }
+    }
     let row = RoomRow {
         name,
         kind,

@@ -61,9 +61,9 @@ pub(crate) fn remove<V: View>(context: &mut Context<'_, V>, room: RoomId, name: 
     Ok(delete_contents(context, room)?)
 }
 
-/// Like [`remove`], for a room that can come back.
+/// Like [`remove`], for a retained room. All readers see it gone at once, and its memberships end in steps.
 pub(crate) fn remove_retained<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &str) -> Result<(), Fatal> {
-    let has_more_members = undo::members::retain_of_room(context, room, MEMBERSHIPS_ENDED_MAX)?;
+    let has_more_members = undo::members::retain_of_room(context, room, undo::members::STEP_MEMBERS_MAX)?;
     close(context, room, name, has_more_members)
 }
 

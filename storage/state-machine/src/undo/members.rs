@@ -7,11 +7,14 @@ use crate::chat::members;
 use crate::chat::receipts::ReadState;
 use crate::deletion::rooms;
 use crate::engine::prelude::*;
+use crate::engine::version::UNDO;
 use crate::entity::{Role, RoomKind};
 use crate::lists::retained::{RetainedMemberRow, RetainedUserRoomRow};
 
 /// The number of memberships in one step. It is small, so that other writes do not wait long.
 const STEP_MEMBERSHIPS_MAX: usize = 500;
+/// The number of a room's members who leave or return in one step, at about 10 and 25 rows each.
+pub(crate) const STEP_MEMBERS_MAX: usize = 200;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct RoomTaskRow {
@@ -97,14 +100,18 @@ pub(crate) fn retain_of_room<V: View>(context: &mut Context<'_, V>, room: RoomId
 /// Does one step for a room that was deleted or has come back.
 pub(super) fn continue_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
     let Some(row) = context.read().row(at::Room { room })? else {
-        return retain_of_room(context, room, STEP_MEMBERSHIPS_MAX).map(drop);
+        if !retain_of_room(context, room, STEP_MEMBERS_MAX)? {
+            // Each member now has an event of their own.
+            context.delete_invisible(at::GoneRoom { room });
+        }
+        return Ok(());
     };
     let mut task = context.read().row(at::RoomTask { room })?.unwrap_or_default();
     let [from, to] = [task.next, u64::MAX].map(|user| at::RetainedMember {
         room,
         user: UserId(user),
     });
-    let rows = context.read().rows(from..to, false, STEP_MEMBERSHIPS_MAX)?;
+    let rows = context.read().rows(from..to, false, STEP_MEMBERS_MAX)?;
     for &(at::RetainedMember { user, .. }, retained) in &rows {
         task.next = user.0 + 1;
         task.had_owner |= retained.member.role == Role::Owner;
@@ -113,7 +120,7 @@ pub(super) fn continue_room<V: View>(context: &mut Context<'_, V>, room: RoomId)
             None => leave(context, room, user)?,
         }
     }
-    if rows.len() == STEP_MEMBERSHIPS_MAX {
+    if rows.len() == STEP_MEMBERS_MAX {
         context.put_invisible(at::RoomTask { room }, &task);
         return Ok(());
     }
@@ -178,12 +185,20 @@ pub(super) fn continue_user<V: View>(context: &mut Context<'_, V>, user: UserId)
     Ok(())
 }
 
-/// Brings a membership back before its step.
+/// Brings a membership back before its step. First ends the one in a deleted room of the same name, if that still waits
+/// for its step, so that a feed tells of that end before a join.
 pub(crate) fn restore_now<V: View>(
     context: &mut Context<'_, V>,
     (room, name): (RoomId, &str),
     user: UserId,
 ) -> Result<(), Fatal> {
+    if context.version >= UNDO
+        && let Some(listed) = context.read().row(at::UserRoom { user, room: name })?
+        && listed.room != room
+    {
+        rooms::unlist(context, listed.room, name, user)?;
+        context.next_revision();
+    }
     if let Some(retained) = context.read().row(at::RetainedMember { room, user })? {
         let account = context.read().user(user)?;
         restore(context, (room, name), &account, retained)?;

@@ -18,7 +18,7 @@ use crate::moderation::bulk_redactions::PURGES_MAX;
 /// The number of deletions that a room lists. At the limit, the two oldest count as one.
 const ABSENCES_MAX: usize = 16;
 
-/// Retains a room that is about to be deleted. Returns false if undo is off.
+/// Retains a room that is about to be deleted. Returns false if undo is off and the room is small.
 pub(crate) fn retain<V: View>(context: &mut Context<'_, V>, named: RoomNameRow) -> Result<bool, Fatal> {
     match super::enqueue(context, Subject::Room(named.room))? {
         Some(deletion) => store_retained(context, named, deletion).map(|()| true),
@@ -124,6 +124,10 @@ fn rename_in_queues<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &
 
 pub(crate) fn purge<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
     let RetainedRoomRow { deletion, hooks, .. } = context.read().require(at::RetainedRoom { room })?;
+    // Only the restore of a backup purges a large room before its steps have ended.
+    while context.read().row(at::RoomTask { room })?.is_some() {
+        members::continue_room(context, room)?;
+    }
     hooks.iter().try_for_each(|hook| hook.purge(context))?;
     delete_contents(context, room)?;
     context.touch(Touched::Retained { room, seq: Seq(0) });

@@ -1,6 +1,7 @@
 //! Tests of suspensions, erasures, exports, undo, checks and look-alike names that a script cannot hold.
 
 mod large;
+mod large_rooms;
 mod low_disk;
 mod owners;
 pub(crate) mod random;

@@ -40,6 +40,8 @@ const READS: &str = "rooms;get-room x;members x;history x;threads x;pins x;bans 
                      unread;invitations;find-rooms;reports;users;blocked;file 1;file 2;export b messages;export b reactions;\
                      matrix-get-timeline 1;matrix-get-state 1;matrix-get-timeline 2;matrix-get-state 2";
 const STEP_MS: u64 = 9000;
+/// The number of members who leave or return in one step.
+const STEP_MEMBERS: usize = 200;
 
 /// Returns the command that undoes the latest deletion of a name.
 pub(crate) fn undelete(world: &World, deleted: &str, name: Option<String>) -> Command {
@@ -175,22 +177,22 @@ fn a_very_large_room_goes_and_returns_in_steps() {
         let (room, user) = ("hall".to_owned(), format!("u{number}"));
         [create_user(&user), root(PutMember { room, user, role: None }.into())]
     };
-    let mut world = world_after((0..=MEMBERSHIPS_ENDED_MAX).flat_map(join));
+    let mut world = world_after((0..=1000).flat_map(join));
     run(&mut world, 0, "delete-room hall").response.unwrap();
     assert_eq!(try_undelete(&mut world, "hall"), Err(Code::Conflict));
     // The first step has not reached this member.
-    run(&mut world, 0, "delete-user u9999").response.unwrap();
+    run(&mut world, 0, "delete-user u999").response.unwrap();
     finish(&mut world, 0);
     assert_eq!(memberships(&world), 0);
 
     try_undelete(&mut world, "hall").unwrap();
     run(&mut world, 0, "delete-room hall").response.unwrap();
     try_undelete(&mut world, "hall").unwrap();
-    run(&mut world, 0, "put-member hall u9000").response.unwrap();
-    run(&mut world, 0, "ban hall u9002").response.unwrap();
-    run(&mut world, 0, "remove-member hall u9001").response.unwrap();
+    run(&mut world, 0, "put-member hall u900").response.unwrap();
+    run(&mut world, 0, "ban hall u902").response.unwrap();
+    run(&mut world, 0, "remove-member hall u901").response.unwrap();
     assert!(finish(&mut world, 0) > 1);
-    try_undelete(&mut world, "u9999").unwrap();
+    try_undelete(&mut world, "u999").unwrap();
     let hall = world
         .query(
             Caller::Root,
@@ -200,10 +202,7 @@ fn a_very_large_room_goes_and_returns_in_steps() {
         )
         .answer
         .unwrap();
-    assert_eq!(
-        [hall.member_count as usize, memberships(&world)],
-        [MEMBERSHIPS_ENDED_MAX; 2]
-    );
+    assert_eq!([hall.member_count as usize, memberships(&world)], [1000; 2]);
 }
 
 fn run_all(world: &mut World, lines: &[&str]) {
@@ -244,17 +243,24 @@ fn a_very_large_room_loses_the_name_that_an_erased_user_chose() {
     ];
     let mut world = world_after(lines.into_iter().map(envelope));
     finish(&mut world, 0);
-    fill_first_step(&mut world, 1, "ben");
+    fill_first_step(&mut world, 1, "ben", STEP_MEMBERS);
 
+    // Version 5 leaves the room in the lists of further members.
+    let mut old = World::default();
+    run_all(
+        &mut old,
+        &["raise-version 5", "create-user ben", "@ben create-room hall group"],
+    );
+    fill_first_step(&mut old, 1, "ben", MEMBERSHIPS_ENDED_MAX);
     // After a restore, the ids of users have a huge gap.
-    let mut deleted = crate::new_epoch::begin_new_epoch(&world, 1_800_000_000_000_000);
+    let mut deleted = crate::new_epoch::begin_new_epoch(&old, 1_800_000_000_000_000);
     run_all(
         &mut deleted,
         &[
             "create-user zoe",
             "put-member hall zoe",
-            "set-undo 0",
             "delete-room hall",
+            "raise-version 6",
         ],
     );
     run_all(&mut deleted, &["strict-grants false deletion=true", "erase-disks"]);
@@ -290,6 +296,7 @@ fn a_room_is_renamed_after_its_members_are_back_and_after_the_matrix_backfill() 
     let mut in_backfill = world.clone();
     run_all(&mut in_backfill, &["matrix-enable x"]);
     run_all(&mut world, &["delete-room hall"]);
+    finish(&mut world, 0);
     try_undelete(&mut world, "hall").unwrap();
     for world in [&mut world, &mut in_backfill] {
         begin_erasure(world);
@@ -319,7 +326,7 @@ fn an_erased_name_and_alias_leave_the_whole_history_of_the_state() {
 }
 
 /// Fills the first step of a room's deletion with copies of a membership. Real members would take much longer.
-fn fill_first_step(world: &mut World, room: u64, user: &str) {
+fn fill_first_step(world: &mut World, room: u64, user: &str, copies: usize) {
     let is_own =
         |key: &[u8]| matches!(Key::decode(key), Some((_, Key::Member(it))) if it.room.0 == room && it.user == user);
     let view = world.memory.snapshot();
@@ -328,7 +335,7 @@ fn fill_first_step(world: &mut World, room: u64, user: &str) {
         key: [key, number.to_string().as_bytes()].concat(),
         value: value.to_vec(),
     };
-    world.memory.write((0..MEMBERSHIPS_ENDED_MAX).map(copy).collect());
+    world.memory.write((0..copies).map(copy).collect());
 }
 
 #[test]
@@ -348,7 +355,7 @@ fn a_member_who_forgets_a_very_large_room_reads_no_more_after_its_return() {
     let before = history(&world);
     assert!(before.contains("shown") && !before.contains("hidden"), "{before}");
 
-    fill_first_step(&mut world, 2, "ada");
+    fill_first_step(&mut world, 2, "ada", STEP_MEMBERS);
     for line in ["delete-room matrix:2", "@ben matrix-forget 2"] {
         run(&mut world, 0, line).response.unwrap();
     }
@@ -368,6 +375,7 @@ fn a_matrix_join_before_the_members_step_leaves_no_trace() {
     let is_running = |world: &World| world.query(Caller::Root, IsUndoRunning).answer.unwrap();
     let before = events(&world);
     run(&mut world, 0, "delete-room hall").response.unwrap();
+    finish(&mut world, 0);
     try_undelete(&mut world, "hall").unwrap();
     assert!(is_running(&world));
     run(&mut world, 0, "@u501 matrix-member 1 @u501:x join")

@@ -1,0 +1,95 @@
+//! Tests that commands on rooms stay short with many members and invitations.
+
+use quorate_state_machine::engine::keys::Key;
+use quorate_state_machine::{Caller, Epoch, GetPosition, Overlay, Position, SpaceId, apply};
+
+use super::undo::undelete;
+use super::{at, finish};
+use crate::bus::{count, run};
+use crate::costs::Counting;
+use crate::scripts::{self, envelope};
+use crate::world::{World, root};
+
+fn world_after(lines: impl Iterator<Item = String>) -> World {
+    let mut world = World::default();
+    let first = ["raise-version 6", "create-user zoe"].map(str::to_owned);
+    let commands: Vec<_> = first.into_iter().chain(lines).map(|line| envelope(&line)).collect();
+    for outcome in world.entry(at(0), &commands) {
+        outcome.response.unwrap();
+    }
+    world
+}
+
+/// Returns a store with a room whose deletion takes three steps. Only the last one reaches zoe.
+fn hall() -> World {
+    let first = ["matrix-enable x", "@zoe create-room hall group", "send hall hello"].map(str::to_owned);
+    let join = |number: usize| [format!("create-user u{number}"), format!("put-member hall u{number}")];
+    world_after(first.into_iter().chain((0..450).flat_map(join)))
+}
+
+fn rows_scanned(world: &World, line: &str) -> usize {
+    let view = Counting::new(world);
+    let outcome = apply(&mut Overlay::new(&view), at(0), envelope(line)).unwrap();
+    outcome.response.unwrap();
+    view.pairs.get()
+}
+
+#[test]
+fn a_large_room_is_gone_at_once_and_leaves_no_rows_when_undo_is_off() {
+    let mut world = hall();
+    run(&mut world, 0, "set-undo 0").response.unwrap();
+    assert!(rows_scanned(&world, "delete-room hall") < 300);
+    run(&mut world, 0, "delete-room hall").response.unwrap();
+    let command = root(undelete(&world, "hall", None));
+    assert!(world.apply(at(0), &command).response.is_err());
+    let reads = "# Reads.\n@zoe rooms\n@zoe unread\n@zoe matrix-get-timeline 1\n---\n";
+    let answers = scripts::run(reads, world.clone());
+    assert!(!answers.contains("hall") && !answers.contains("hello"), "{answers}");
+
+    assert!(finish(&mut world, 0) >= 3);
+    let left = count(&world, |key| {
+        matches!(
+            key,
+            Key::Member(_) | Key::UserRoom(_) | Key::GoneRoom(_) | Key::RetainedMember(_) | Key::Message(_)
+        )
+    });
+    assert_eq!(left, 0);
+}
+
+#[test]
+fn a_feed_tells_of_a_deletion_before_the_join_of_a_new_room_with_that_name() {
+    let mut world = hall();
+    let before = Position::after(
+        Epoch::FIRST,
+        SpaceId::MAIN,
+        world.query(Caller::Root, GetPosition).revision,
+    );
+    for line in ["delete-room hall", "@zoe create-room hall group", "put-member hall u99"] {
+        run(&mut world, 0, line).response.unwrap();
+    }
+    for user in ["zoe", "u99", "u98"] {
+        let page = world.user_feed_by_rooms(Caller::User(user.to_owned()), before);
+        let first = format!("{:?}", page.answer.unwrap().news[0].body);
+        assert!(first.starts_with("Own(Left"), "{user}: {first}");
+    }
+    finish(&mut world, 0);
+    assert_eq!(count(&world, |key| matches!(key, Key::UserRoom(_))), 2);
+}
+
+#[test]
+fn a_users_invitations_are_limited_without_reading_them() {
+    let rooms = (0..1002).map(|number| format!("create-room r{number} group"));
+    let mut world = world_after(rooms.chain((0..999).map(|number| format!("invite r{number} zoe"))));
+    assert!(rows_scanned(&world, "invite r999 zoe") < 20);
+    for (line, is_accepted) in [
+        ("invite r999 zoe", true),
+        ("invite r1000 zoe", false),
+        ("delete-room r0", true),
+        ("invite r1000 zoe", true),
+        ("invite r1001 zoe", false),
+        ("@zoe put-member r1 zoe", true),
+        ("invite r1001 zoe", true),
+    ] {
+        assert_eq!(run(&mut world, 0, line).response.is_ok(), is_accepted, "{line}");
+    }
+}
