@@ -53,7 +53,9 @@ pub(crate) fn is_member<V: View + ?Sized>(
         return Ok(false);
     };
     let member = match read.member(room, bot, &user.name)? {
-        None if read.has_room(room)? => returning_member(read, room, bot)?,
+        // The memberships of a deleted room end in steps.
+        _ if !read.has_room(room)? => None,
+        None => returning_member(read, room, bot)?,
         member => member,
     };
     Ok(member.is_some_and(|member| member.member_since() <= rev))
