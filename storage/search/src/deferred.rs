@@ -11,7 +11,6 @@ use quorate_state_machine::chat::search::{MessageId, Text};
 use quorate_state_machine::{RoomId, Seq, UserId};
 use tantivy::postings::Postings;
 use tantivy::schema::IndexRecordOption;
-use tantivy::tokenizer::{PreTokenizedString, Token};
 use tantivy::{DocSet, Searcher, TERMINATED, Term};
 
 use crate::index::{COLUMNS, WORDS};
@@ -30,7 +29,7 @@ const STEP_TIME: Duration = Duration::from_millis(300);
 const BURST_TIME: Duration = Duration::from_secs(1);
 const BURST_PERIOD: Duration = Duration::from_secs(30);
 /// The only word of a placeholder. No text has this word. Its position is the size of the message.
-const MARKER: &str = "\0";
+pub(crate) const MARKER: &str = "\0";
 
 /// Returns the share for the step after one that took this long. On a busy node, even the first share can take longer
 /// than a search waits. Only searches make it smaller than that, because small steps catch up slowly.
@@ -87,18 +86,6 @@ pub(crate) fn size(message: &Text<'_>) -> usize {
 
 pub(crate) fn marker() -> Term {
     Term::from_field_text(WORDS, MARKER)
-}
-
-pub(crate) fn placeholder(message: &Text<'_>) -> PreTokenizedString {
-    let token = Token {
-        text: MARKER.to_owned(),
-        position: size(message),
-        ..Token::default()
-    };
-    PreTokenizedString {
-        text: String::new(),
-        tokens: vec![token],
-    }
 }
 
 /// Returns one share of each sender's deferred messages, at most `count_max` in all, and whether others are left.

@@ -2,16 +2,24 @@
 //! of messages of a room costs no more than deleting one.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use quorate_state_machine::{RoomId, Seq};
-use tantivy::query::{BitSetDocSet, ConstScorer, EnableScoring, Explanation, Query, Scorer, Weight};
+use tantivy::index::SegmentId;
+use tantivy::query::{BitSetDocSet, ConstScorer, EmptyScorer, EnableScoring, Explanation, Query, Scorer, Weight};
 use tantivy::schema::IndexRecordOption;
 use tantivy::{BitSet, DocId, DocSet, Score, SegmentReader, TERMINATED, Term};
 
 use crate::index::{COLUMNS, ROOM};
+use crate::throttle::Throttle;
 
 #[derive(Debug, Clone)]
-pub(crate) struct DeleteQuery(pub(crate) Vec<RoomDeletions>);
+pub(crate) struct DeleteQuery {
+    pub(crate) rooms: Vec<RoomDeletions>,
+    /// The new segments of the same commit. They have the new texts of edited messages.
+    pub(crate) spared: Vec<SegmentId>,
+    pub(crate) throttle: Arc<Throttle>,
+}
 
 #[derive(Debug, Clone)]
 pub(crate) struct RoomDeletions {
@@ -28,10 +36,18 @@ impl Query for DeleteQuery {
 
 impl Weight for DeleteQuery {
     fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
+        if self.spared.contains(&segment.segment_id()) {
+            return Ok(Box::new(EmptyScorer));
+        }
         let [_, seqs, ..] = COLUMNS;
         let (rooms, seqs) = (segment.inverted_index(ROOM)?, segment.fast_fields().u64(seqs)?);
         let mut found = BitSet::with_max_value(segment.max_doc());
-        for gone in &self.0 {
+        let (lowest, highest) = (Seq(seqs.min_value()), Seq(seqs.max_value()));
+        for gone in &self.rooms {
+            self.throttle.pause();
+            if gone.below <= lowest && gone.seqs.range(lowest..=highest).next().is_none() {
+                continue;
+            }
             let room = Term::from_field_u64(ROOM, gone.room.0);
             let Some(mut messages) = rooms.read_postings(&room, IndexRecordOption::Basic)? else {
                 continue;

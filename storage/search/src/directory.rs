@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::SystemTime;
 use std::{fmt, fs};
 
 use nix::errno::Errno;
@@ -24,9 +25,8 @@ use crate::throttle::Throttle;
 /// The file in which tantivy lists the files that it may delete. tantivy rewrites it for every new file. All files here
 /// belong to tantivy, so the list is not stored but generated from the directory's contents.
 const MANAGED_FILES: &str = ".managed.json";
-/// The extensions of cached files: dictionaries and columns, which every search reads in full. `temp` holds the
-/// empty documents of a new segment. Sorting it would otherwise read a block from the disk for each message.
-const CACHED_EXTENSIONS: [&str; 4] = ["term", "fast", "fieldnorm", "temp"];
+/// The extensions of cached files: dictionaries and columns, which every search reads in full.
+const CACHED_EXTENSIONS: [&str; 3] = ["term", "fast", "fieldnorm"];
 /// The size of the cache. Evicted data is read from disk again.
 const CACHE_BYTES_MAX: u64 = 128 << 20;
 /// The estimated number of cache items. It is low so that the cache is not split into shards too small for a column.
@@ -102,6 +102,10 @@ impl IndexDirectory {
             .filter_map(|file| file.metadata().ok())
             .map(|file| file.len())
             .sum()
+    }
+
+    pub(crate) fn written_at(&self, path: &Path) -> Option<SystemTime> {
+        fs::metadata(self.0.dir.join(path)).ok()?.modified().ok()
     }
 
     fn run_io<T>(&self, work: impl FnOnce() -> io::Result<T>) -> io::Result<T> {

@@ -50,7 +50,7 @@ pub struct Options {
     pub owner: String,
     pub space: SpaceId,
     /// While no search is waiting, new changes are indexed after this time, or once `behind_changes_max` of them have
-    /// accumulated.
+    /// accumulated. Each message of a batch counts. With half that number, the index waits up to twice the time.
     pub behind_max: Duration,
     pub behind_changes_max: u64,
     /// The number of messages that are indexed between two commits of the index. At least 1.
@@ -66,8 +66,8 @@ impl Options {
             owner,
             space: SpaceId::MAIN,
             behind_max: Duration::from_secs(10),
-            behind_changes_max: 50_000,
-            step_messages: 100_000,
+            behind_changes_max: 100_000,
+            step_messages: 150_000,
             scrub_every: Duration::from_secs(3600),
         }
     }

@@ -5,11 +5,9 @@ use std::time::{Duration, Instant};
 
 use quorate_state_machine::chat::search::Text;
 use tantivy::schema::{FAST, Field, IndexRecordOption, NumericOptions, Schema, TextFieldIndexing, TextOptions};
-use tantivy::{IndexSettings, IndexSortByField, Order, ReloadPolicy, Searcher, TantivyDocument};
+use tantivy::{IndexSettings, IndexSortByField, Order, ReloadPolicy, Searcher};
 
 use crate::directory::IndexDirectory;
-use crate::throttle::Throttled;
-use crate::words::WordTokenizer;
 use crate::{deferred, filters};
 
 pub(crate) const WORDS: Field = Field::from_field_id(0);
@@ -22,9 +20,7 @@ pub(crate) const TIME: &str = "sent_at_ms";
 /// The numeric fields of a message, which follow the words field. A message's id is not indexed as a term, because a
 /// new term for every message is expensive.
 pub(crate) const COLUMNS: [&str; 4] = ["room", "seq", "sender", TIME];
-const TOKENIZER: &str = "words";
-/// About the size of a placeholder in memory.
-const PLACEHOLDER_BYTES: usize = 160;
+pub(crate) const TOKENIZER: &str = "words";
 /// How long the searcher and the file cache stay in memory after the last search.
 const READER_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -55,8 +51,6 @@ impl Index {
         };
         let builder = tantivy::Index::builder().schema(schema()).settings(settings);
         let inner = builder.open_or_create(folder.clone())?;
-        let tokenizer = Throttled(WordTokenizer::default(), folder.throttle());
-        inner.tokenizers().register(TOKENIZER, tokenizer);
         let index = Self {
             inner,
             folder,
@@ -125,42 +119,49 @@ fn schema() -> Schema {
     schema.build()
 }
 
-/// Messages that are waiting to be added to the index.
+/// Messages that are waiting to be added to the index. They are copies, so that the work on them holds no snapshot.
 #[derive(Default)]
 pub(crate) struct Batch {
-    pub(crate) documents: Vec<TantivyDocument>,
-    pub(crate) bytes: usize,
+    pub(crate) messages: Vec<Message>,
+}
+
+pub(crate) struct Message {
+    /// The values of [`COLUMNS`].
+    pub(crate) numbers: [u64; 4],
+    pub(crate) content: Content,
+}
+
+pub(crate) enum Content {
+    Full {
+        text: String,
+        file_names: String,
+        tags: Box<[u64]>,
+    },
+    Placeholder {
+        size: u32,
+    },
 }
 
 impl Batch {
     pub(crate) fn add(&mut self, message: Text<'_>) {
         let Some(text) = message.text else { return };
-        let bytes = 2 * size_of::<u32>() + deferred::size(&message);
-        let mut document = TantivyDocument::with_capacity(bytes);
-        document.add_text(WORDS, text);
-        if !message.file_names.is_empty() {
-            document.add_text(WORDS, message.file_names);
-        }
-        for tag in filters::tags(message.has_file, &message.attribute_pairs()) {
-            document.add_u64(TAGS, tag);
-        }
-        self.push(document, &message, bytes);
+        let content = Content::Full {
+            text: text.to_owned(),
+            file_names: message.file_names.to_owned(),
+            tags: filters::tags(message.has_file, &message.attribute_pairs()).collect(),
+        };
+        self.push(&message, content);
     }
 
     /// Adds a placeholder instead of the message's words and tags.
     pub(crate) fn defer(&mut self, message: Text<'_>) {
-        let mut document = TantivyDocument::with_capacity(PLACEHOLDER_BYTES);
-        document.add_pre_tokenized_text(WORDS, deferred::placeholder(&message));
-        self.push(document, &message, PLACEHOLDER_BYTES);
+        let size = deferred::size(&message) as u32;
+        self.push(&message, Content::Placeholder { size });
     }
 
-    fn push(&mut self, mut document: TantivyDocument, message: &Text<'_>, bytes: usize) {
+    fn push(&mut self, message: &Text<'_>, content: Content) {
         let (room, seq) = message.id;
         let numbers = [room.0, seq.0, message.sender.0, message.sent_at_ms];
-        for (field, number) in (ROOM.field_id()..).zip(numbers) {
-            document.add_u64(Field::from_field_id(field), number);
-        }
-        self.documents.push(document);
-        self.bytes += bytes;
+        self.messages.push(Message { numbers, content });
     }
 }

@@ -15,8 +15,8 @@ use crate::deferred::{Bursts, FIRST_SHARE_BYTES, next_share};
 use crate::directory::IndexDirectory;
 use crate::handle::{IndexError, Shared, Status, catch_panic};
 use crate::index::Index;
-use crate::step::{Progress, step};
-use crate::throttle::Period;
+use crate::step::{Progress, backlog, step};
+use crate::throttle::{OVERDUE_FACTOR, Period, sleep_for};
 use crate::writer::{Erasure, Writer};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -31,9 +31,6 @@ const PROGRESS_SAVE_INTERVAL: Duration = Duration::from_secs(600);
 const STEP_FREE_BYTES_MIN: u64 = 16 << 20;
 /// With this many changes waiting for the index, the node counts as busy, and indexing and merging are throttled.
 const THROTTLE_CHANGES_MIN: u64 = 1000;
-/// An index that is this many times further behind than its options allow is no longer throttled, because it must not
-/// fall behind the journal.
-const OVERDUE_FACTOR: u32 = 3;
 /// The bounds of the backoff after a failure. It doubles each time.
 const BACKOFF_MIN: Duration = Duration::from_millis(250);
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
@@ -127,27 +124,36 @@ fn run_indexer(
         }
         let behind = now.revision.0.saturating_sub(mark.revision);
         let is_wanted = shared.throttle.wanted() > mark.revision;
+        let backlog = shared.read(|view| backlog(view, options.space, Revision(mark.revision), behind))?;
+        // A full step is worth a longer wait, because its segment needs fewer merges.
+        let patience = if backlog >= options.behind_changes_max / 2 {
+            2
+        } else {
+            1
+        };
         let is_pressing =
-            is_wanted || behind >= options.behind_changes_max || current_at.elapsed() >= options.behind_max;
+            is_wanted || backlog >= options.behind_changes_max || current_at.elapsed() / patience >= options.behind_max;
         let is_due = !mark.is_built() || mark.has_deferred || (behind > 0 && is_pressing);
         // After a crash the state may be behind the index. Wait until it has caught up, or the initial build would skip
         // the messages that the state still lacks.
         let steps = is_due && now.revision.0 >= mark.revision && shared.has_space_for(STEP_FREE_BYTES_MIN);
         // Merges start right after a step, when few changes wait.
-        is_busy = behind >= THROTTLE_CHANGES_MIN || (is_busy && writer.has_merges());
-        let is_overdue = mark.has_deferred || behind / u64::from(OVERDUE_FACTOR) >= options.behind_changes_max;
+        is_busy = backlog >= THROTTLE_CHANGES_MIN || (is_busy && writer.has_merges());
+        let sleep = sleep_for(backlog, options.behind_changes_max);
+        let is_overdue = mark.has_deferred || sleep.is_zero();
         let may_throttle = is_busy && mark.is_built() && !is_overdue && !shared.is_erasure_pending();
         shared.throttle.set(may_throttle.then_some(Period {
             indexed: mark.revision,
             since: current_at,
             max: options.behind_max.saturating_mul(OVERDUE_FACTOR),
+            sleep,
         }));
         let is_throttled = shared.throttle.applies();
         let (began, mut commits) = (Instant::now(), false);
         if steps {
             let (was_built, had_deferred, indexed) = (mark.is_built(), mark.has_deferred, mark.revision);
             step(shared, &mut writer, &mut mark, &now, share)?;
-            commits = writer.has_changes || (writer.messages() > 0 && stored_at.elapsed() >= PROGRESS_SAVE_INTERVAL);
+            commits = writer.has_changes() || (writer.messages() > 0 && stored_at.elapsed() >= PROGRESS_SAVE_INTERVAL);
             if commits {
                 writer.commit(&serde_json::to_string(&mark).expect("a mark always serializes"))?;
                 stored_at = Instant::now();
@@ -307,6 +313,24 @@ mod tests {
             let sleeps = search.0.throttle.sleeps.load(Ordering::Relaxed);
             assert_eq!(sleeps > 0, is_throttled, "{count} changes");
         }
+    }
+
+    #[test]
+    fn the_backlog_counts_each_message_of_a_batch() {
+        let state = state_with_message("first");
+        let indexed = progress(&*state.lock().unwrap(), SpaceId::MAIN).unwrap().revision;
+        let message = || NewMessage {
+            text: "tea".to_owned(),
+            ..NewMessage::default()
+        };
+        let batch = |_| SendMessages {
+            room: "hall".to_owned(),
+            messages: vec![message(), message(), message()],
+            batch: true,
+        };
+        apply_all(&state, (0..300).map(batch).map(Command::from));
+        let estimate = backlog(&*state.lock().unwrap(), SpaceId::MAIN, indexed, 300).unwrap();
+        assert_eq!(estimate, 900);
     }
 
     #[tokio::test]

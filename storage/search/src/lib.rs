@@ -25,8 +25,10 @@ mod prefix;
 mod query;
 mod ranking;
 mod released;
+mod segment;
 mod step;
 mod throttle;
+mod vocabulary;
 mod words;
 mod writer;
 

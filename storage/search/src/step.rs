@@ -8,11 +8,11 @@ use std::ops::Range;
 
 use quorate_state_machine::chat::search::{MessageId, TextChanges, first_kept, texts};
 use quorate_state_machine::engine::query::StateProgress;
-use quorate_state_machine::{Revision, RoomId, Seq};
+use quorate_state_machine::{Fatal, Revision, RoomId, Seq, SpaceId, View};
 use serde::{Deserialize, Serialize};
 
 use crate::deferred::{self, IDLE_SHARE_BYTES, Usage};
-use crate::deletions::{DeleteQuery, RoomDeletions};
+use crate::deletions::RoomDeletions;
 use crate::handle::{IndexError, Shared};
 use crate::index::Batch;
 use crate::writer::Writer;
@@ -23,6 +23,8 @@ const FORMAT: u32 = 3;
 /// The number of messages (at most 16 MiB) that are read from one snapshot of the state. The node's shutdown waits for
 /// one such read.
 const READ_BATCH_MESSAGES: u64 = 256;
+/// The number of messages from which the size of the waiting changes is estimated.
+const SAMPLE_MESSAGES: u64 = 2000;
 const END: MessageId = (RoomId(u64::MAX), Seq(u64::MAX));
 
 /// The progress of the index, stored with each commit. The index reflects the state at `revision`. During the initial
@@ -67,6 +69,19 @@ impl Progress {
     }
 }
 
+/// Estimates the messages in the `changes` after `indexed` from the first of them. A change counts at least once.
+pub(crate) fn backlog(view: &dyn View, space: SpaceId, indexed: Revision, changes: u64) -> Result<u64, Fatal> {
+    let mut sample = TextChanges {
+        through: indexed,
+        ..TextChanges::default()
+    };
+    if changes > 0 {
+        sample.read_on(view, space, SAMPLE_MESSAGES)?;
+    }
+    let sampled = (sample.through.0 - indexed.0).max(1);
+    Ok(changes.max(changes.saturating_mul(sample.count) / sampled))
+}
+
 /// Indexes the next batch of changes, and advances `mark`, which records the index's progress. The caller must commit
 /// the index. `share` is the number of bytes that each sender gets while a search waits or messages are deferred.
 pub(crate) fn step(
@@ -82,6 +97,7 @@ pub(crate) fn step(
         ..TextChanges::default()
     };
     while stale.through < now.revision && stale.count < count_max {
+        shared.throttle.pause();
         if !shared.read(|view| stale.read_on(view, space, count_max))? {
             return Err(IndexError::Unusable(
                 "the search index is too far behind: the changes that it needs are no longer in the journal of \
@@ -110,7 +126,7 @@ pub(crate) fn step(
             gone.push(RoomDeletions { room, below, seqs });
         }
     }
-    writer.remove(DeleteQuery(gone))?;
+    writer.remove(gone);
 
     let unread = mark.unread.map_or(END, |(room, seq)| (RoomId(room), Seq(seq)));
     let may_defer = mark.is_built() && now.version >= deferred::VERSION;
@@ -124,7 +140,6 @@ pub(crate) fn step(
         shared,
         writer,
         through: stale.through,
-        batch: Batch::default(),
         share: &current_share,
         usage: Usage::default(),
         has_deferred,
@@ -142,7 +157,7 @@ pub(crate) fn step(
     mark.unread = copier.copy(unread..END, count_max)?.map(|(room, seq)| (room.0, seq.0));
     mark.revision = stale.through.0;
     mark.has_deferred = copier.has_deferred;
-    Ok(copier.writer.add(copier.batch)?)
+    Ok(())
 }
 
 struct Copier<'a> {
@@ -150,7 +165,6 @@ struct Copier<'a> {
     writer: &'a mut Writer,
     /// The last revision that this indexing step covers. Messages created after it are left to a later step.
     through: Revision,
-    batch: Batch,
     /// Returns a sender's share. It shrinks if a search arrives during the step.
     share: &'a dyn Fn() -> usize,
     usage: Usage,
@@ -165,23 +179,21 @@ impl Copier<'_> {
             let limit = left.min(READ_BATCH_MESSAGES);
             left -= limit;
             shared.throttle.pause();
-            let share = (self.share)();
+            let (share, mut batch) = ((self.share)(), Batch::default());
             let next = shared.read(|view| {
                 texts(view, shared.options.space, range.clone(), limit as usize, &mut |text| {
                     if text.created > through || text.text.is_none() {
                         return;
                     }
                     if self.usage.admit(text.sender, share, || deferred::size(&text)) {
-                        self.batch.add(text);
+                        batch.add(text);
                     } else {
-                        self.batch.defer(text);
+                        batch.defer(text);
                         self.has_deferred = true;
                     }
                 })
             })?;
-            if self.batch.documents.len() as u64 >= READ_BATCH_MESSAGES {
-                self.writer.add(std::mem::take(&mut self.batch))?;
-            }
+            self.writer.add(batch)?;
             let Some(next) = next else { return Ok(None) };
             range.start = next;
         }

@@ -5,14 +5,15 @@
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
-
-use tantivy::tokenizer::Tokenizer;
 
 /// A throttled thread works for this long between two sleeps.
 const WORK: Duration = Duration::from_millis(1);
-const SLEEP: Duration = Duration::from_millis(7);
+const SLEEP_MAX: Duration = Duration::from_millis(7);
+/// An index that is this many times further behind than its options allow is no longer throttled, because it must not
+/// fall behind the journal.
+pub(crate) const OVERDUE_FACTOR: u32 = 3;
 
 thread_local! {
     static WORKING_SINCE: Cell<Instant> = Cell::new(Instant::now());
@@ -24,6 +25,14 @@ pub(crate) struct Period {
     pub(crate) indexed: u64,
     pub(crate) since: Instant,
     pub(crate) max: Duration,
+    pub(crate) sleep: Duration,
+}
+
+/// Returns the length of a sleep. It shrinks as the backlog grows beyond `allowed`, so the index settles at the pace of
+/// the writes and does not alternate between lagging and bursts.
+pub(crate) fn sleep_for(backlog: u64, allowed: u64) -> Duration {
+    let (lag, overdue) = (backlog as f64 / allowed.max(1) as f64, f64::from(OVERDUE_FACTOR));
+    SLEEP_MAX.mul_f64(((overdue - lag) / (overdue - 1.0)).clamp(0.0, 1.0))
 }
 
 #[derive(Debug, Default)]
@@ -52,8 +61,12 @@ impl Throttle {
     }
 
     pub(crate) fn applies(&self) -> bool {
+        self.current().is_some()
+    }
+
+    fn current(&self) -> Option<Period> {
         let period = *self.period.lock().unwrap_or_else(PoisonError::into_inner);
-        period.is_some_and(|period| self.wanted() <= period.indexed && period.since.elapsed() < period.max)
+        period.filter(|period| self.wanted() <= period.indexed && period.since.elapsed() < period.max)
     }
 
     /// Sleeps if the calling thread has worked long enough. Call it often, and without a lock that requests need.
@@ -61,31 +74,24 @@ impl Throttle {
         if WORKING_SINCE.get().elapsed() < WORK {
             return;
         }
-        if self.applies() {
+        if let Some(period) = self.current() {
             #[cfg(test)]
             self.sleeps.fetch_add(1, Ordering::Relaxed);
-            std::thread::sleep(SLEEP);
+            std::thread::sleep(period.sleep);
         }
         WORKING_SINCE.set(Instant::now());
-    }
-}
-
-/// A tokenizer that pauses before each text. It is the only code of ours that tantivy's indexing thread runs regularly.
-#[derive(Clone)]
-pub(crate) struct Throttled<T>(pub(crate) T, pub(crate) Arc<Throttle>);
-
-impl<T: Tokenizer> Tokenizer for Throttled<T> {
-    type TokenStream<'a> = T::TokenStream<'a>;
-
-    fn token_stream<'a>(&'a mut self, text: &'a str) -> Self::TokenStream<'a> {
-        self.1.pause();
-        self.0.token_stream(text)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn sleeps_shrink_as_the_backlog_grows() {
+        let sleeps = [0, 100, 200, 300, 900].map(|backlog| sleep_for(backlog, 100).as_micros());
+        assert_eq!(sleeps, [7000, 7000, 3500, 0, 0]);
+    }
 
     #[test]
     fn a_thread_sleeps_after_its_work_unless_somebody_waits_or_the_period_is_over() {
@@ -96,7 +102,14 @@ mod tests {
             throttle.sleeps.swap(0, Ordering::Relaxed) == 1
         };
         let (since, hour) = (Instant::now(), Duration::from_secs(3600));
-        let set = |indexed, max| throttle.set(Some(Period { indexed, since, max }));
+        let set = |indexed, max| {
+            throttle.set(Some(Period {
+                indexed,
+                since,
+                max,
+                sleep: WORK,
+            }))
+        };
         assert!(!sleeps_after_work());
         throttle.want(7);
         set(7, hour);

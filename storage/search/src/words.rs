@@ -1,5 +1,5 @@
 //! Splits a text into words, both for indexing and for queries. If you change the rules, increase `FORMAT` in
-//! `step.rs`.
+//! `step.rs`. `vocabulary.rs` has a faster copy of the rules for plain ASCII.
 //!
 //! A word is a run of letters and digits, in the form that `folding` gives it. In scripts without spaces between words,
 //! each character counts as a word, and longer words are matched as phrases. This needs no dictionary and misses no
@@ -14,7 +14,7 @@ use crate::folding::{ZERO_WIDTH_SPACE, fold, is_ignored};
 
 const KEYCAP: char = '\u{20e3}';
 /// Longer words are truncated to about this length.
-const WORD_BYTES_MAX: usize = 128;
+pub(crate) const WORD_BYTES_MAX: usize = 128;
 
 #[derive(Clone, Default)]
 pub(crate) struct WordTokenizer(Token);

@@ -6,23 +6,26 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
-use tantivy::index::{SegmentId, SegmentMeta};
-use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, MergePolicy, NoMergePolicy, UserOperation};
+use tantivy::index::{SegmentComponent, SegmentId, SegmentMeta};
+use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, MergePolicy, NoMergePolicy};
 use tantivy::{FutureResult, IndexWriter};
 
-use crate::deletions::DeleteQuery;
+use crate::deletions::{DeleteQuery, RoomDeletions};
 use crate::index::{Batch, Index};
+use crate::segment::NewSegment;
 
-/// The memory use at which a segment is written to disk.
-const SEGMENT_MEMORY_BYTES: usize = 24 << 20;
-/// The amount of queued text after which indexing waits until tantivy has processed all of it. tantivy's own queue has
-/// no limit in bytes.
-const QUEUED_BYTES_MAX: usize = 16 << 20;
+/// The memory use at which a segment is written to disk. A full step of messages with 256 bytes fits.
+const SEGMENT_MEMORY_BYTES: usize = 96 << 20;
 const WRITER_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Segments with more messages are not merged with others, so the largest segments have about 8 times this many. The
 /// limit exists because a redaction rewrites its whole segment, and because a search may overrun its deadline by the
 /// time that one segment takes.
 const MERGED_MESSAGES_MAX: usize = 250_000;
+/// The segment of a full step has more messages than this. Merging such segments costs about as much as writing them,
+/// so that waits until the index has more than `SEGMENTS_WANTED`. Each segment needs open files, and time in each search.
+const FULL_STEP_MESSAGES: usize = 90_000;
+const SEGMENTS_WANTED: usize = 64;
+const SEGMENTS_PER_MERGE: usize = 8;
 /// The size limit of a small merge. One small and one large merge may run at once, so that small segments do not pile
 /// up behind a long merge.
 const SMALL_MERGE_MESSAGES: u64 = 20_000;
@@ -31,9 +34,10 @@ pub(crate) struct Writer {
     pub(crate) index: Arc<Index>,
     open: Option<IndexWriter>,
     used: Instant,
-    queued_bytes: usize,
-    /// Whether there are uncommitted changes.
-    pub(crate) has_changes: bool,
+    /// The uncommitted changes: messages in memory, messages in files, and deletions.
+    building: NewSegment,
+    written: Vec<SegmentMeta>,
+    gone: Vec<RoomDeletions>,
     /// The segments as of the last commit or merge.
     segments: Vec<SegmentMeta>,
     pub(crate) disk_bytes: u64,
@@ -68,8 +72,9 @@ impl Writer {
         Ok(Self {
             open: None,
             used: Instant::now(),
-            queued_bytes: 0,
-            has_changes: false,
+            building: NewSegment::default(),
+            written: Vec::new(),
+            gone: Vec::new(),
             segments: index.inner.searchable_segment_metas()?,
             disk_bytes: index.folder.bytes(),
             merges: Vec::new(),
@@ -84,35 +89,52 @@ impl Writer {
         self.segments.iter().map(|segment| u64::from(segment.num_docs())).sum()
     }
 
-    /// Deletes the messages in `gone`. Messages that are added afterwards are not affected.
-    pub(crate) fn remove(&mut self, gone: DeleteQuery) -> tantivy::Result<()> {
-        if !gone.0.is_empty() {
-            self.has_changes = true;
-            self.open()?.delete_query(Box::new(gone))?;
+    pub(crate) fn has_changes(&self) -> bool {
+        !(self.building.is_empty() && self.written.is_empty() && self.gone.is_empty())
+    }
+
+    /// Deletes the messages in `gone`. Messages that the next commit adds are not affected.
+    pub(crate) fn remove(&mut self, gone: Vec<RoomDeletions>) {
+        self.gone.extend(gone);
+    }
+
+    pub(crate) fn add(&mut self, batch: Batch) -> tantivy::Result<()> {
+        let throttle = self.index.folder.throttle();
+        for message in batch.messages {
+            throttle.pause();
+            self.building.add(message);
+            if self.building.memory_bytes() >= SEGMENT_MEMORY_BYTES {
+                self.write_segment()?;
+            }
         }
         Ok(())
     }
 
-    pub(crate) fn add(&mut self, batch: Batch) -> tantivy::Result<()> {
-        if batch.documents.is_empty() {
-            return Ok(());
-        }
-        self.has_changes = true;
-        self.open()?.run(batch.documents.into_iter().map(UserOperation::Add))?;
-        self.queued_bytes += batch.bytes;
-        if self.queued_bytes >= QUEUED_BYTES_MAX {
-            self.open()?.prepare_commit()?;
-            self.queued_bytes = 0;
+    fn write_segment(&mut self) -> tantivy::Result<()> {
+        if !self.building.is_empty() {
+            self.written
+                .push(std::mem::take(&mut self.building).write(&self.index)?);
         }
         Ok(())
     }
 
     /// Commits the changes together with `mark`, the progress of the index.
     pub(crate) fn commit(&mut self, mark: &str) -> tantivy::Result<()> {
+        self.write_segment()?;
+        let query = DeleteQuery {
+            rooms: std::mem::take(&mut self.gone),
+            spared: self.written.iter().map(SegmentMeta::id).collect(),
+            throttle: self.index.folder.throttle(),
+        };
+        if !query.rooms.is_empty() {
+            self.open()?.delete_query(Box::new(query))?;
+        }
+        for segment in std::mem::take(&mut self.written) {
+            self.open()?.add_segment(segment)?;
+        }
         let mut commit = self.open()?.prepare_commit()?;
         commit.set_payload(mark);
         commit.commit()?;
-        (self.has_changes, self.queued_bytes) = (false, 0);
         self.reload_segments()
     }
 
@@ -189,7 +211,8 @@ impl Writer {
         let mut idle = self.segments.clone();
         idle.retain(|segment| !self.is_merging(segment.id()));
         let mut policy = LogMergePolicy::default();
-        policy.set_max_docs_before_merge(MERGED_MESSAGES_MAX);
+        policy.set_max_docs_before_merge(FULL_STEP_MESSAGES);
+        policy.set_min_num_segments(SEGMENTS_PER_MERGE);
         // Keep the smallest merge level small. A search triggers a commit of only a few messages, and merging that tiny
         // segment must not rewrite thousands of messages each time.
         policy.set_min_layer_size(100);
@@ -199,7 +222,30 @@ impl Writer {
             .iter()
             .map(SegmentMeta::id)
             .filter(|id| self.unscrubbed.contains(id));
-        alike.chain(stained.map(|id| vec![id])).collect()
+        alike
+            .chain(stained.map(|id| vec![id]))
+            .chain(self.oldest_full_steps(&idle))
+            .collect()
+    }
+
+    /// Recent messages are redacted most often, so their segments stay small for longest.
+    fn oldest_full_steps(&self, idle: &[SegmentMeta]) -> Option<Vec<SegmentId>> {
+        if self.segments.len() <= SEGMENTS_WANTED {
+            return None;
+        }
+        let sizes = FULL_STEP_MESSAGES + 1..=MERGED_MESSAGES_MAX;
+        let mut full = Vec::from_iter(
+            idle.iter()
+                .filter(|segment| sizes.contains(&(segment.num_docs() as usize))),
+        );
+        let folder = &self.index.folder;
+        full.sort_by_cached_key(|segment| folder.written_at(&segment.relative_path(SegmentComponent::Terms)));
+        Some(
+            full.get(..SEGMENTS_PER_MERGE)?
+                .iter()
+                .map(|segment| segment.id())
+                .collect(),
+        )
     }
 
     pub(crate) fn has_merges(&self) -> bool {
@@ -222,9 +268,7 @@ impl Writer {
         let writer = match self.open.take() {
             Some(writer) => writer,
             None => {
-                let options = IndexWriterOptions::builder()
-                    .memory_budget_per_thread(SEGMENT_MEMORY_BYTES)
-                    .num_merge_threads(2);
+                let options = IndexWriterOptions::builder().num_merge_threads(2);
                 let writer: IndexWriter = self.index.inner.writer_with_options(options.build())?;
                 writer.set_merge_policy(Box::new(NoMergePolicy));
                 // tantivy gives the first operation the same opstamp (operation number) as the last commit, so a merge
@@ -234,5 +278,25 @@ impl Writer {
             }
         };
         Ok(self.open.insert(writer))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Options;
+    use crate::directory::IndexDirectory;
+
+    #[test]
+    fn full_steps_are_merged_only_when_the_index_has_many_segments() {
+        let dir = tempfile::tempdir().unwrap();
+        let index = Arc::new(Index::open(IndexDirectory::open(dir.path(), Arc::default()).unwrap()).unwrap());
+        let messages = Options::new(dir.path().to_owned(), String::new()).behind_changes_max as u32;
+        let full_step = || index.inner.new_segment_meta(SegmentId::generate_random(), messages);
+        let mut writer = Writer::new(index.clone()).unwrap();
+        writer.segments.resize_with(SEGMENTS_WANTED, full_step);
+        assert!(writer.merge_candidates().is_empty());
+        writer.segments.push(full_step());
+        assert_eq!(writer.merge_candidates().concat().len(), SEGMENTS_PER_MERGE);
     }
 }

@@ -7,7 +7,7 @@ use quorate_state_machine::{Revision, UserId};
 use tempfile::TempDir;
 
 use super::*;
-use crate::deletions::{DeleteQuery, RoomDeletions};
+use crate::deletions::RoomDeletions;
 use crate::directory::IndexDirectory;
 use crate::index::{Batch, Index, TAGS};
 use crate::writer::{Erasure, Writer};
@@ -139,7 +139,7 @@ fn an_erasure_removes_tags_and_its_merges_keep_the_order_of_pages() {
         below: Seq(u64::MAX),
         seqs: BTreeSet::new(),
     });
-    writer.remove(DeleteQuery(gone.to_vec())).unwrap();
+    writer.remove(gone.to_vec());
     writer.commit("").unwrap();
     writer.erasure = Some(Erasure::AwaitingMerges);
     while writer.erasure.is_some() {
