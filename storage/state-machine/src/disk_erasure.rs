@@ -183,7 +183,7 @@ pub fn is_deleting<V: View>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
             return Ok(true);
         }
     }
-    Ok(cleanup::is_due(view, space)? || erasure::is_due(view, space)?)
+    Ok(cleanup::may_delete(view, space)? || erasure::is_due(view, space)?)
 }
 
 /// Reads the latest request. Admins only.

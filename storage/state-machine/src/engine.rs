@@ -8,6 +8,7 @@ pub mod codec;
 pub mod command;
 pub(crate) mod file_id;
 pub(crate) mod journal;
+pub(crate) mod member_names;
 pub mod memory;
 #[doc(hidden)]
 pub mod owner_index;

@@ -5,6 +5,8 @@ pub use crate::released::limits_names::*;
 
 /// The maximum length of the names of users, rooms and locks, in bytes of UTF-8.
 pub const NAME_BYTES_MAX: usize = 128;
+/// The maximum number of former names per user. It is bounded because nobody else can take them.
+pub(crate) const FORMER_NAMES_MAX: usize = 20;
 /// The maximum size of a message's text: 64 KiB, so that a page of 500 stays below 32 MiB.
 pub const TEXT_BYTES_MAX: usize = 64 << 10;
 /// The maximum number of messages in a batch.

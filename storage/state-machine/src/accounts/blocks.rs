@@ -249,9 +249,9 @@ pub(crate) fn blocker_in<V: View + ?Sized>(
     if !room.is_direct() || who.is_admin() || ever_blocked_ids(read, who.id)?.is_empty() {
         return Ok(None);
     }
-    for (key, value) in read.pairs(&KeyGroup::of::<at::Member>(room.room), 2)? {
-        if is_blocked(read, who.id, MemberRow::from_bytes(&value)?.user)? {
-            return Ok(Some(at::Member::decode(&key)?.user.to_owned()));
+    for (name, member) in read.named_members(room.room, None, 2)? {
+        if is_blocked(read, who.id, member.user)? {
+            return Ok(Some(name));
         }
     }
     Ok(None)

@@ -18,7 +18,7 @@ use crate::engine::prelude::*;
 use crate::engine::rows::{AdminRow, FormerNameRow, UserNameRow};
 use crate::engine::version::{POLICY, ROLES_AND_RENAMES, STEPWISE_DELETION, VERSION_FIRST};
 use crate::entity::{Role, RoomKind, User, UserRole};
-use crate::limits::{ATTRIBUTES_BYTES_MAX, MEMBERSHIPS_ENDED_MAX, USER_LOOKUP_MAX};
+use crate::limits::{ATTRIBUTES_BYTES_MAX, FORMER_NAMES_MAX, MEMBERSHIPS_ENDED_MAX, USER_LOOKUP_MAX};
 use crate::lists::audit::Field;
 use crate::lists::changes::PendingChange;
 use crate::lists::refusals::EntityKind;
@@ -27,9 +27,6 @@ use crate::lists::refusals::restrictions::Restriction;
 use crate::policy::{UserSearch, enforce, invites, look_alikes, quota};
 pub use crate::released::users_names::*;
 use crate::{attributes, fields, names};
-
-/// The maximum number of former names per user. It is bounded because nobody else can take them.
-const FORMER_NAMES_MAX: usize = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct CreateUser {
@@ -730,14 +727,7 @@ fn rename<V: View>(context: &mut Context<'_, V>, user: UserId, from: &str, to: &
     }
     put_former_name(context, user, from);
     look_alikes::add(context, user, to);
-    for (_, room) in memberships(context, user, from)? {
-        context.submit(PendingChange::MemberRenamed {
-            room: room.room,
-            from,
-            to,
-        })?;
-    }
-    Ok(())
+    context.submit(PendingChange::Renamed { user, from, to })
 }
 
 fn put_former_name<V: View>(context: &mut Context<'_, V>, user: UserId, name: &str) {
@@ -821,11 +811,8 @@ pub(crate) fn memberships<V: View>(
 
 /// Returns the user's current name, followed by the former ones.
 pub(crate) fn all_names<V: View>(context: &Context<'_, V>, user: UserId, row: &UserRow) -> Result<Vec<String>, Fatal> {
-    let range = KeyGroup::of::<at::FormerName>(user).range(context.space);
     let mut names = vec![row.name.clone()];
-    for (key, _) in context.state.scan(&range.start, &range.end, false, FORMER_NAMES_MAX)? {
-        names.push(at::FormerName::decode(&key)?.name.to_owned());
-    }
+    names.extend(context.read().former_names(user)?);
     Ok(names)
 }
 

@@ -17,8 +17,8 @@ pub(super) fn set_hidden<V: View>(
 ) -> Result<(), Fatal> {
     let found = context.read().require(at::RoomName { name: room_name })?;
     let room = found.room;
-    let member_key = at::Member { room, user: user_name };
-    let mut member = context.read().require(member_key)?;
+    let member = context.read().member_named(room, user_name)?;
+    let mut member = member.ok_or_else(|| Fatal::Corrupt(format!("a member of room {room} is missing")))?;
     if member.is_hidden.0 == hidden {
         return Ok(());
     }
@@ -41,7 +41,7 @@ pub(super) fn set_hidden<V: View>(
         context.put(at::RoomTail { room }, &tail);
         context.touch(Touched::Joined { room, user });
     }
-    context.put(member_key, &member);
+    context.update_member(room, user_name, &member)?;
     let is_hidden = member.is_hidden;
     context.put(at::UserRoom { user, room: room_name }, &UserRoomRow { room, is_hidden });
     Ok(())
@@ -54,9 +54,9 @@ pub(super) fn show_to_all<V: View>(
     room_name: &str,
     found: RoomNameRow,
 ) -> Result<(), Fatal> {
-    for (key, value) in context.read().pairs(&KeyGroup::of::<at::Member>(found.room), 2)? {
-        if MemberRow::from_bytes(&value)?.is_hidden.0 {
-            set_hidden(context, room_name, at::Member::decode(&key)?.user, false)?;
+    for (name, member) in context.read().named_members(found.room, None, 2)? {
+        if member.is_hidden.0 {
+            set_hidden(context, room_name, &name, false)?;
         }
     }
     let has_hidden = Since(false);

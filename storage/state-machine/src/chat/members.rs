@@ -1,6 +1,8 @@
 //! The members of a room and their roles. A direct room's members are fixed, and a room that has an owner must keep at
 //! least one, unless it is a Matrix room. A command that would break either rule is refused as a conflict.
 
+pub(crate) mod renames;
+
 use crate::access::bans;
 use crate::access::roles::RoomAccess;
 use crate::access::rooms::{may_join_restricted, visible_target};
@@ -156,7 +158,7 @@ impl Rules for MuteRoom {
         context.check_conditions(Some(member.rev))?;
         if member.muted.0 != self.muted {
             let muted = Since(self.muted);
-            context.put(at::Member { room, user: &name }, &MemberRow { muted, ..member });
+            context.update_member(room, &name, &MemberRow { muted, ..member })?;
             let mut tail = context.read().tail(room)?;
             tail.feed_rev = Since(context.rev);
             context.put(at::RoomTail { room }, &tail);
@@ -226,23 +228,7 @@ impl TypedQuery for ListMembers {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<ListPage<Member>, Stop> {
         let found = read.accessible_room(who, &self.room)?;
         let room = found.room;
-        let after = self
-            .after
-            .as_deref()
-            .map(|user| at::Member { room, user }.encode(read.space));
-        let member = |key: &[u8], value: &[u8]| {
-            let at::Member { user, .. } = RowKey::decode(key)?;
-            Ok(Some(MemberRow::from_bytes(value)?.entity(user.to_owned())))
-        };
-        let members = list(
-            read,
-            KeyGroup::of::<at::Member>(room),
-            after,
-            self.limit,
-            member,
-            |last| last.user.clone(),
-        )?;
-        Ok(members)
+        Ok(read.member_page(room, self.after.as_deref(), self.limit, |name, row| row.entity(name))?)
     }
 }
 
@@ -259,6 +245,7 @@ pub(crate) fn find_target<V: View>(
     let named = visible_target(&context.read(), &context.caller, found.room, user)?;
     let named = named.ok_or_else(|| Refusal::NoUser { user: user.to_owned() })?;
     context.announce(Change::BeforeMemberRead((found.room, room), named.id))?;
+    renames::catch_up(context, found.room, &named.name)?;
     Ok((found, named))
 }
 
@@ -569,6 +556,7 @@ pub(crate) fn set_role<V: View>(
     user: &str,
     role: Role,
 ) -> Result<(), Fatal> {
+    renames::catch_up(context, room, user)?;
     let (member, mut tail) = (
         context.read().require(at::Member { room, user })?,
         context.read().tail(room)?,
@@ -590,20 +578,6 @@ pub(crate) fn set_role<V: View>(
     let (user, role) = (user.to_owned(), Some(role));
     context.emit_and_record(room, EventBody::Member { user, role })?;
     context.announce(Change::MemberChanged(room, member.user))
-}
-
-/// Moves a membership to the user's new name and emits the event.
-pub(crate) fn rename<V: View>(context: &mut Context<'_, V>, room: RoomId, from: &str, to: &str) -> Result<(), Stop> {
-    let member: MemberRow = context.read().require(at::Member { room, user: from })?;
-    let member = MemberRow {
-        rev: context.rev,
-        ..member
-    };
-    context.delete(at::Member { room, user: from });
-    context.put(at::Member { room, user: to }, &member);
-    let (user, from, role) = (to.to_owned(), from.to_owned(), member.role);
-    context.emit_and_record(room, EventBody::Renamed { user, from, role })?;
-    Ok(())
 }
 
 fn last_owner(room: &str, user: &str) -> Refusal {

@@ -200,7 +200,7 @@ pub(crate) fn read_by_sender<V: View>(
             read_count: Since(count),
             ..member
         };
-        context.put(at::Member { room, user: &name }, &member);
+        context.update_member(room, &name, &member)?;
     }
     Ok(())
 }
@@ -243,7 +243,7 @@ fn store_own<V: View>(context: &mut Context<'_, V>, room: RoomId, member: &Membe
     let (user, name) = (context.caller.id, context.caller.name.clone());
     let mut tail = context.read().tail(room)?;
     tail.feed_rev = Since(context.rev);
-    context.put(at::Member { room, user: &name }, member);
+    context.update_member(room, &name, member)?;
     context.put(at::RoomTail { room }, &tail);
     context.touch(Touched::Receipt { room, user });
     Ok(())
@@ -350,7 +350,7 @@ fn put<V: View>(context: &mut Context<'_, V>, receipt: Receipt, where_possible: 
     member.receipt_rev = Since(context.rev);
     tail.feed_rev = Since(context.rev);
     let (user, name) = (context.caller.id, context.caller.name.clone());
-    context.put(at::Member { room, user: &name }, &member);
+    context.update_member(room, &name, &member)?;
     context.put(at::RoomTail { room }, &tail);
     context.touch(Touched::Receipt { room, user });
     if to > now.read || reads_edits {
@@ -411,17 +411,8 @@ impl TypedQuery for ListReceipts {
         let found = read.accessible_room(who, &self.room)?;
         let room = found.room;
         let tail = read.tail(room)?;
-        let after = self
-            .after
-            .as_deref()
-            .map(|user| at::Member { room, user }.encode(read.space));
-        let member = |key: &[u8], value: &[u8]| {
-            let at::Member { user, .. } = RowKey::decode(key)?;
-            let member = MemberRow::from_bytes(value)?;
-            Ok(Some(MemberReceipts::of(user.to_owned(), &tail, &member)))
-        };
-        let group = KeyGroup::of::<at::Member>(room);
-        Ok(list(read, group, after, self.limit, member, |last| last.user.clone())?)
+        let receipts = |name: String, member: MemberRow| MemberReceipts::of(name, &tail, &member);
+        Ok(read.member_page(room, self.after.as_deref(), self.limit, receipts)?)
     }
 }
 

@@ -3,10 +3,15 @@
 use crate::accounts::grants;
 use crate::deletion::{erasure, users};
 use crate::engine::prelude::*;
+use crate::engine::version::SMALL_STEPS;
 
-/// The maximum number of memberships that one of the leader's steps ends. It is small, so that other writes do not wait
-/// long behind a step.
+/// The maximum number of memberships that an erasure, or a deletion with Matrix, ends at once.
 pub(crate) const ROOMS_PER_STEP_MAX: usize = 500;
+
+/// Returns how many memberships one of the leader's steps ends, at about 30 rows each.
+pub(crate) fn rooms_per_step(version: u32) -> usize {
+    if version >= SMALL_STEPS { 50 } else { ROOMS_PER_STEP_MAX }
+}
 
 /// An unfinished cleanup. It ends the sessions that the user opened for others in the revisions `from..until`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -23,6 +28,14 @@ pub(crate) fn after_deletion<V: View>(
     rooms_max: usize,
 ) -> Result<bool, Stop> {
     let (from, until) = (Revision(0), context.rev);
+    // A large first step is only worth its time if it is also the last.
+    let rooms = context
+        .read()
+        .pairs(&KeyGroup::of::<at::UserRoom>(user), rooms_max + 1)?;
+    let rooms_max = match context.version >= SMALL_STEPS && rooms.len() > rooms_max {
+        true => rooms_per_step(context.version),
+        false => rooms_max,
+    };
     step(context, user, CleanupRow { from, until }, Some(rooms_max))
 }
 

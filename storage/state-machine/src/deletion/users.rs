@@ -101,6 +101,7 @@ pub(crate) fn leave_rooms<V: View>(
         let Some(found) = context.read().room_named(room_name)?.filter(|found| found.room == room) else {
             continue;
         };
+        members::renames::catch_up(context, room, name)?;
         if found.kind != RoomKind::Direct && !found.is_matrix.0 {
             members_read += members::replace_last_owner(context, room, name)?;
         }

@@ -252,7 +252,10 @@ impl<V: View + ?Sized> Reader<'_, V> {
     /// Returns the user's membership. Ignores a row left behind by an earlier user with the same name.
     pub(crate) fn member(&self, room: RoomId, user: UserId, name: &str) -> Result<Option<MemberRow>, Fatal> {
         let row: Option<MemberRow> = self.row(at::Member { room, user: name })?;
-        Ok(row.filter(|row| row.user == user))
+        match row.filter(|row| row.user == user) {
+            None => Ok(self.unmoved_member(room, user)?.map(|(_, row)| row)),
+            found => Ok(found),
+        }
     }
 
     /// Like [`Self::member`], but `None` also if the member has hidden the room.

@@ -205,6 +205,9 @@ pub(crate) const FORMATTING: u32 = 6;
 /// Matrix rooms have knocks, upgrades, room version 11, retention and lasting nicknames.
 pub(crate) const MATRIX_ROOMS: u32 = 6;
 
+/// A new name, profile or key reaches a user's rooms in steps, and the leader's steps are smaller.
+pub(crate) const SMALL_STEPS: u32 = 6;
+
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
 
 /// Reads the cluster version.

@@ -50,6 +50,8 @@ pub(crate) enum Change<'a> {
     BeforeMemberRead((RoomId, &'a str), UserId),
     /// The user's membership, role, invitation or ban has changed.
     MemberChanged(RoomId, UserId),
+    /// A membership has moved to its user's new name.
+    MemberMoved,
 
     /// This row will replace that of the message.
     BeforeEdit(RoomId, Seq, &'a MessageRow),
@@ -112,8 +114,8 @@ pub(crate) enum PendingChange<'a> {
         from: Option<&'a str>,
         to: Option<&'a str>,
     },
-    MemberRenamed {
-        room: RoomId,
+    Renamed {
+        user: UserId,
         from: &'a str,
         to: &'a str,
     },
@@ -159,7 +161,7 @@ impl<V: View> Context<'_, V> {
             PendingChange::IssuerConfirmed(user, token) => devices::confirm(self, user, token),
             PendingChange::RoomIssued(issuer, user, room) => issued::follow(self, issuer, user, room),
             PendingChange::Avatar { from, to } => files::change_avatar(self, from, to),
-            PendingChange::MemberRenamed { room, from, to } => members::rename(self, room, from, to),
+            PendingChange::Renamed { user, from, to } => members::renames::begin(self, user, from, to),
             PendingChange::NewRoomName(name) => matrix::create::check_native_name(self, name),
             PendingChange::Arrived(user) => Ok(arrival::join_default_rooms(self, user)?),
             PendingChange::Demoted(user) => steps::after_demotion(self, user),

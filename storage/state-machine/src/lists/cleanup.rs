@@ -7,9 +7,10 @@
 use crate::accounts::grants::dismissal;
 use crate::accounts::suspensions;
 use crate::bus::eviction;
+use crate::chat::members::renames;
 use crate::chat::{files, push};
 pub use crate::deletion::steps::CleanupRow;
-use crate::deletion::steps::{ROOMS_PER_STEP_MAX, next_task, step};
+use crate::deletion::steps::{next_task, rooms_per_step, step};
 use crate::engine::prelude::*;
 use crate::engine::version::STEPWISE_DELETION;
 use crate::lists::migration;
@@ -48,10 +49,13 @@ impl Rules for ContinueCleanup {
         migration::step(context)?;
         matrix::continue_erasing_former(context)?;
         context.next_revision();
+        renames::continue_next(context)?;
+        matrix::mirror::spreading::continue_next(context)?;
         undo::continue_work(context)?;
         if let Some((user, task)) = next_task(context.state, context.space)? {
             let is_deleting = context.read().user(user)?.is_deleting.0;
-            step(context, user, task, is_deleting.then_some(ROOMS_PER_STEP_MAX))?;
+            let rooms_max = is_deleting.then_some(rooms_per_step(context.version));
+            step(context, user, task, rooms_max)?;
         }
         let more = is_due(context.state, context.space)?
             || suspensions::is_expiry_due(context.state, context.space, context.now_ms())?;
@@ -61,6 +65,15 @@ impl Rules for ContinueCleanup {
 
 /// Returns whether any cleanup is unfinished.
 pub fn is_due<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
+    let read = Reader { view, space };
+    Ok(!read.renames()?.is_empty()
+        || read.first(&KeyGroup::all::<at::Spreading>())?.is_some()
+        || may_delete(view, space)?)
+}
+
+/// Like [`is_due`], without the work after a new name, profile or key. An erasure of the disks waits for this, and a user
+/// must not be able to put that off.
+pub(crate) fn may_delete<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
     let tasks = [
         KeyGroup::all::<at::Cleanup>(),
         KeyGroup::all::<at::Eviction>(),

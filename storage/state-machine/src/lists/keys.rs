@@ -91,6 +91,7 @@ use crate::disk_erasure::DiskErasure as DiskErasureRow;
 use crate::enforcement::EnforcementRow;
 use crate::engine::codec::Kind;
 use crate::engine::file_id::FileId;
+use crate::engine::member_names::RenamesRow;
 use crate::engine::owner_index::{Block, OwnedRow, Owner};
 use crate::engine::private_events::PrivateEventRow;
 use crate::engine::rejection::Fatal;
@@ -107,12 +108,13 @@ use crate::matrix::app_services::sessions::{EndedServiceRow, ServiceSessionRow};
 use crate::matrix::app_services::{AppServicesRow, ServiceProgress as ServiceProgressRow};
 use crate::matrix::devices::cross_signing::{SigningKeys as SigningKeysRow, UserSignatureRow};
 use crate::matrix::devices::key_backup::{BackupKeyRow, KeyBackupsRow};
-use crate::matrix::devices::key_changes::KeyChangeRow;
+use crate::matrix::devices::key_changes::{KeyChangeRow, LastKeyChangeRow};
 use crate::matrix::devices::keys::{KeyCountsRow, OneTimeKeyRow, UploadedKeysRow};
 use crate::matrix::devices::oauth::{AppCodesRow, OwnSignInRow};
 use crate::matrix::devices::to_device::{InboxSizeRow, ToDeviceRow};
 use crate::matrix::devices::{DeviceRow, DeviceTokenRow};
 use crate::matrix::earlier_stays::StaysBackfillRow;
+use crate::matrix::mirror::spreading::SpreadingRow;
 use crate::matrix::pushers::{PusherUsersRow, PushersRow};
 use crate::matrix::rows::*;
 use crate::matrix::uploads::UserMediaRow;
@@ -447,6 +449,12 @@ keys! {
     /// The progress of removing what dismissed admins have set.
     #[doc(hidden)]
     GrantSweep {} = 0x8b, GrantSweepRow = 15, Nothing;
+    /// The users whose memberships are moving to a new name.
+    #[doc(hidden)]
+    Renames {} = 0x8f, RenamesRow = 15, Nothing;
+    /// A change of a profile or of keys that has yet to reach some of the user's rooms.
+    #[doc(hidden)]
+    Spreading { rev: Revision, user: UserId, news: u32 } = 0x9e, SpreadingRow = 15, Nothing;
     /// A session that the application service with this token has opened.
     #[doc(hidden)]
     ServiceSession { service: TokenHash, began: Revision } = 0x8c, ServiceSessionRow = 15, Nothing;
@@ -814,6 +822,9 @@ keys! {
     UserSignature { user: UserId, other: UserId } = 0xea, UserSignatureRow = 156, User => signature / 8;
     /// The last change of a member's devices or keys.
     KeyChange { room: RoomId, rev: Revision, user: UserId } = 0xeb, KeyChangeRow = 157, Room;
+    /// The revision of the member's `KeyChange` row.
+    #[doc(hidden)]
+    LastKeyChange { room: RoomId, user: UserId } = 0xf3, LastKeyChangeRow = 15, Room;
     /// The versions of a user's key backup.
     KeyBackups { user: UserId } = 0xec, KeyBackupsRow = 158, User;
     /// A key in a backup. `name` holds the ids of its room and its session.

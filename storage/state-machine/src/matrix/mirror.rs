@@ -1,5 +1,7 @@
 //! Shows the changes of native commands as Matrix events. Until Matrix is enabled, each function only reads one row.
 
+pub(crate) mod spreading;
+
 use serde_json::{Value, json};
 
 use super::push_rules::COUNTS;
@@ -21,13 +23,13 @@ use crate::chat::messages::formatting::{dialect_of, html_in};
 use crate::chat::{pins, reactions};
 use crate::engine::apply::timers;
 use crate::engine::prelude::*;
-use crate::engine::version::{FORMATTING, MATRIX_ROOMS, OWNERS, UNDO, WRITE_GATE};
+use crate::engine::version::{FORMATTING, MATRIX_ROOMS, OWNERS, SMALL_STEPS, WRITE_GATE};
 use crate::entity::{Role, RoomKind, Senders};
 use crate::lists::keys::Expiring;
 use crate::matrix::timeline::referrers;
 use crate::policy::enforce::has_strict_deletion;
 
-/// The maximum number of rooms that are told of a new profile. The user's other rooms keep the earlier one.
+/// Below [`SMALL_STEPS`], only this many rooms are told of a new profile.
 const PROFILE_ROOMS_MAX: usize = 1000;
 /// The maximum number of owners and moderators that a native room's power levels list. Further ones keep their rights.
 const LISTED_USERS_MAX: usize = 1000;
@@ -54,6 +56,8 @@ pub(crate) fn follow<V: View>(context: &mut Context<'_, V>, change: Change<'_>) 
         Change::BeforeEdit(room, seq, after) => before_edit(context, room, seq, after),
         // The end of the streaming is the only edit that clients get.
         Change::Streamed => Ok(()),
+        // A Matrix id survives a rename.
+        Change::MemberMoved => Ok(()),
         Change::BeforeRedaction(room, seq) => before_redaction(context, room, seq),
         Change::ReactionChanged { own, key, there } => {
             open(context, own.room)?.map_or(Ok(()), |mut timeline| timeline.mirror_reaction(own, key, there))
@@ -205,25 +209,35 @@ fn profile_changed<V: View>(context: &mut Context<'_, V>, user: UserId) -> Resul
     if read.row(at::Matrix {})?.is_none() {
         return Ok(());
     }
-    if let Some(row) = read.row(at::MatrixUser { user })?.filter(|_| context.version >= UNDO) {
-        let profile_rev = Since(context.rev);
-        context.put_invisible(at::MatrixUser { user }, &MatrixUserRow { profile_rev, ..row });
+    if context.version < SMALL_STEPS {
+        let group = KeyGroup::of::<at::UserRoom>(user);
+        let rooms = read.map_group(&group, PROFILE_ROOMS_MAX, |_, row: UserRoomRow| Ok(row.room))?;
+        return rooms.into_iter().try_for_each(|room| show_profile(context, room, user));
     }
-    let read = context.read();
-    let (profile, group) = (users::profile(&read, user)?, KeyGroup::of::<at::UserRoom>(user));
-    for room in read.map_group(&group, PROFILE_ROOMS_MAX, |_, row: UserRoomRow| Ok(row.room))? {
-        if let Some(mut timeline) = Timeline::open(context, room)? {
-            timeline.sender = user;
-            let content = match timeline.context.read().row(at::MatrixMember { user, room })? {
-                Some(member) => nicknames::profile_in(timeline.context, room, user, member.event)?,
-                None => profile.clone(),
-            };
-            let has_own_avatar = content["avatar_url"] != profile["avatar_url"];
-            let point = timeline.put_member(user, Membership::Join, content)?;
-            if has_own_avatar {
-                uploads::attach(timeline.context, room, point)?;
-            }
-        }
+    // A user whom the backfill has not reached has no events yet.
+    let Some(row) = read.row(at::MatrixUser { user })? else {
+        return Ok(());
+    };
+    let (earlier, profile_rev) = (row.profile_rev.0, Since(context.rev));
+    context.put_invisible(at::MatrixUser { user }, &MatrixUserRow { profile_rev, ..row });
+    spreading::begin(context, user, spreading::News::Profile, earlier)
+}
+
+/// Gives a member's event the current profile.
+fn show_profile<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    let Some(mut timeline) = Timeline::open(context, room)? else {
+        return Ok(());
+    };
+    timeline.sender = user;
+    let profile = users::profile(&timeline.context.read(), user)?;
+    let content = match timeline.context.read().row(at::MatrixMember { user, room })? {
+        Some(member) => nicknames::profile_in(timeline.context, room, user, member.event)?,
+        None => profile.clone(),
+    };
+    let has_own_avatar = content["avatar_url"] != profile["avatar_url"];
+    let point = timeline.put_member(user, Membership::Join, content)?;
+    if has_own_avatar {
+        uploads::attach(timeline.context, room, point)?;
     }
     Ok(())
 }

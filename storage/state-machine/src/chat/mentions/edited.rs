@@ -141,7 +141,7 @@ fn count_if_read<V: View>(
     }
     if seq <= through && History::of_member(&read, user, room)?.has_message(seq) {
         member.has_edit_mentions = Since(true);
-        context.put(at::Member { room, user: &name }, &member);
+        context.update_member(room, &name, &member)?;
         context.put(at::EditMention { room, user, seq }, &EditMentionRow {});
     }
     Ok(())

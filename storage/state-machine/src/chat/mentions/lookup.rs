@@ -50,15 +50,15 @@ impl TypedQuery for LookUpMentions {
         let room = read.accessible_room(who, &self.room)?.room;
         let is_small = read.tail(room)?.members <= MEMBERS_MAX as u64;
         let limit = if is_small { MEMBERS_MAX } else { 0 };
-        let members = read.map_group(&KeyGroup::of::<at::Member>(room), limit, |key, row: MemberRow| {
-            let name = at::Member::decode(key)?.user;
-            Ok((name.to_lowercase(), name.to_owned(), row.user))
-        })?;
+        let members = read.named_members(room, None, limit)?.into_iter();
+        let members: Vec<_> = members
+            .map(|(name, row)| (name.to_lowercase(), name, row.user))
+            .collect();
         let (all_groups, mut meant, mut has_here) = (groups::all(read)?, Meant::default(), false);
         for name in &self.names {
             let lower = name.to_lowercase();
             let mut alike = members.iter().filter(|member| member.0 == lower);
-            let member = match read.row(at::Member { room, user: name })? {
+            let member = match read.member_named(room, name)? {
                 Some(row) => Some((name.clone(), row.user)),
                 None => alike
                     .next()

@@ -60,7 +60,7 @@ impl Rules for PutRoomLevel {
             let mut tail = read.tail(room)?;
             tail.feed_rev = Since(context.rev);
             (member.muted.0, member.wants_all.0, member.level_rev.0) = (false, self.wants_all, context.rev);
-            context.put(at::Member { room, user: &name }, &member);
+            context.update_member(room, &name, &member)?;
             context.put(at::RoomTail { room }, &tail);
             match self.wants_all {
                 Some(true) => context.put(at::Listener { room, user }, &ListenerRow {}),

@@ -43,6 +43,8 @@ pub(crate) struct Context<'a, V: View> {
     in_matrix: InMatrix,
     /// The number of changes of rooms that the command has announced. Only debug builds count them.
     pub(crate) announced: usize,
+    /// The rows that the command has spent on telling rooms of new profiles and keys.
+    pub(crate) spread_rows: usize,
     /// Whether the command has changed anything in its current revision, `rev`.
     changed: bool,
     /// Whether the command has changed anything in one of its earlier revisions.
@@ -126,6 +128,7 @@ impl<'a, V: View> Context<'a, V> {
             request_id: request.request_id,
             in_matrix: request.in_matrix,
             announced: 0,
+            spread_rows: 0,
             retained_room: None,
             is_caller_absent: false,
             conditions: request.conditions,

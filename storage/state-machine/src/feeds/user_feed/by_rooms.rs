@@ -237,12 +237,11 @@ impl Merge {
         if tail.members > RECEIPT_BROADCAST_MEMBERS_MAX {
             return Ok(());
         }
-        for (n, (key, value)) in (1..).zip(read.pairs(&KeyGroup::of::<at::Member>(room), usize::MAX)?) {
-            let (at::Member { user, .. }, row) = (RowKey::decode(&key)?, MemberRow::from_bytes(&value)?);
+        for (n, (user, row)) in (1..).zip(read.named_members(room, None, usize::MAX)?) {
             if row.receipt_rev.0 > after.revision {
                 let body = FeedEventBody::Receipt {
                     room: name.to_owned(),
-                    reading: MemberReceipts::of(user.to_owned(), tail, &row),
+                    reading: MemberReceipts::of(user, tail, &row),
                 };
                 self.add((row.receipt_rev.0, index, n), event_of(Recipients::Members(room), body));
             }

@@ -3,16 +3,21 @@
 
 use crate::access::history::{MatrixMemberRow, Membership};
 use crate::engine::prelude::*;
+use crate::engine::version::SMALL_STEPS;
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::matrix::PutAccountData;
 use crate::matrix::create::NAME_PREFIX;
+use crate::matrix::mirror::spreading::{self, News};
 use crate::matrix::timeline::Timeline;
 
-/// The maximum number of rooms that are told. Members of the user's further rooms miss the change.
+/// Below [`SMALL_STEPS`], only this many rooms are told.
 const ROOMS_MAX: usize = MEMBERSHIPS_ENDED_MAX;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct KeyChangeRow {}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct LastKeyChangeRow(Revision);
 
 /// Tells the user's own devices, and all who share a Matrix room with the user, to ask for the user's keys again.
 pub(crate) fn announce<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
@@ -20,6 +25,13 @@ pub(crate) fn announce<V: View>(context: &mut Context<'_, V>, user: UserId) -> R
     let Some(mut account) = read.row(at::MatrixUser { user })?.filter(|it| it.keys_rev != rev) else {
         return Ok(());
     };
+    let earlier = std::mem::replace(&mut account.keys_rev, rev);
+    context.put(at::MatrixUser { user }, &account);
+    wake(context, user);
+    if context.version >= SMALL_STEPS {
+        return spreading::begin(context, user, News::Keys, earlier);
+    }
+    let read = context.read();
     let names = [NAME_PREFIX.to_owned(), format!("{NAME_PREFIX}{}", char::MAX)];
     let [from, to] = names.map(|name| at::UserRoom { user, room: &name }.encode(read.space));
     let mut rooms = read.map_rows(from..to, false, ROOMS_MAX, |_, row: UserRoomRow| Ok(row.room))?;
@@ -29,18 +41,33 @@ pub(crate) fn announce<V: View>(context: &mut Context<'_, V>, user: UserId) -> R
     };
     let known = read.map_group(&KeyGroup::of::<at::MatrixMember>(user), ROOMS_MAX, invited)?;
     rooms.extend(known.into_iter().flatten().take(ROOMS_MAX - rooms.len()));
-    let earlier = std::mem::replace(&mut account.keys_rev, rev);
-    context.put(at::MatrixUser { user }, &account);
-    wake(context, user);
-    for room in rooms {
-        if let Some(mut timeline) = Timeline::open(context, room)?.filter(|it| !it.row.is_native) {
-            let [from, to] = [earlier, rev].map(|rev| at::KeyChange { room, rev, user });
-            timeline.context.delete_invisible(from);
-            timeline.context.put_invisible(to, &KeyChangeRow {});
-            timeline.row.keys_rev = rev;
-            timeline.store(Touched::Timeline { room });
-        }
+    rooms
+        .into_iter()
+        .try_for_each(|room| tell(context, room, user, earlier))
+}
+
+/// Records the change in one room, in place of the user's previous change, which had the revision `earlier`.
+pub(crate) fn tell<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    user: UserId,
+    mut earlier: Revision,
+) -> Result<(), Fatal> {
+    let Some(mut timeline) = Timeline::open(context, room)?.filter(|it| !it.row.is_native) else {
+        return Ok(());
+    };
+    let rev = timeline.rev;
+    timeline.row.keys_rev = rev;
+    timeline.store(Touched::Timeline { room });
+    // A step tells a room later than the change was made.
+    if context.version >= SMALL_STEPS {
+        let key = at::LastKeyChange { room, user };
+        earlier = context.read().row(key)?.map_or(earlier, |last| last.0);
+        context.put_invisible(key, &LastKeyChangeRow(rev));
     }
+    let [from, to] = [earlier, rev].map(|rev| at::KeyChange { room, rev, user });
+    context.delete_invisible(from);
+    context.put_invisible(to, &KeyChangeRow {});
     Ok(())
 }
 

@@ -9,6 +9,7 @@ use crate::access::history::Membership;
 use crate::access::room_state;
 use crate::engine::prelude::*;
 use crate::matrix::devices::cross_signing::UserSignatureRow;
+use crate::matrix::mirror::spreading::News;
 use crate::matrix::{PutAccountData, users};
 
 /// A user who joins an unencrypted room is told of its members only if it has at most this many.
@@ -40,6 +41,7 @@ impl Snapshot<'_> {
                 room => self.find_in_room(room, since, &mut found)?,
             }
         }
+        self.find_spreading(since, &mut found)?;
         found
             .departed
             .retain(|user| *user != me && !found.changed.contains(user));
@@ -60,6 +62,31 @@ impl Snapshot<'_> {
         let changed = found.changed.into_iter().map(|user| self.user_id(user));
         let changed = changed.collect::<Result<_, _>>()?;
         Ok(DeviceLists { changed, left })
+    }
+
+    /// Finds the changes that have yet to reach the caller's rooms. Those beyond the limit come with their steps.
+    fn find_spreading(&self, since: Revision, found: &mut Found) -> Result<(), Fatal> {
+        let (read, user, news) = (&self.read, UserId::ROOT, 0);
+        let [from, to] = [Point::after(since).rev, Point::END.rev].map(|rev| at::Spreading { rev, user, news });
+        let mut tasks = read.rows(from..to, false, SHARED_ROOM_READS_MAX)?;
+        tasks.retain(|(key, task)| task.news == News::Keys && !found.changed.contains(&key.user));
+        if tasks.is_empty() {
+            return Ok(());
+        }
+        let own_rooms = self.joined_rooms()?;
+        tasks.truncate(SHARED_ROOM_READS_MAX.div_ceil(own_rooms.len().max(1)));
+        for (at::Spreading { user, .. }, _) in tasks {
+            for &room in &own_rooms {
+                let row = read.row(at::MatrixMember { user, room })?;
+                if row.is_some_and(|row| matches!(row.membership, Membership::Join | Membership::Invite))
+                    && read.row(at::MatrixRoom { room })?.is_some_and(|row| !row.is_native)
+                {
+                    found.changed.insert(user);
+                    break;
+                }
+            }
+        }
+        Ok(())
     }
 
     fn find_own(&self, since: Revision, found: &mut Found) -> Result<(), Fatal> {
