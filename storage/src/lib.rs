@@ -20,6 +20,7 @@ pub mod log;
 pub mod node_dir;
 mod priority;
 mod released;
+mod resources;
 mod small_file;
 pub mod state;
 #[cfg(test)]
@@ -33,6 +34,8 @@ pub use error::{FatalHook, OpenError};
 pub use priority::{lower_thread_priority, with_low_priority};
 #[doc(hidden)]
 pub use released::*;
+#[doc(hidden)]
+pub use resources::Resources;
 
 /// Fails the build if planted bugs (deliberate bugs for testing the tests) are compiled into a dependency while this
 /// crate's `testing` feature is off. This works because `is_planted` is a `const fn` only when they are compiled out.

@@ -229,7 +229,7 @@ async fn run_as(
     settings::register(&config, &options, &registry).context("failed to set up the metrics of settings")?;
     let state = StateOptions {
         block_cache_bytes: usize::try_from(config.block_cache_bytes).context("block-cache-bytes")?,
-        ..StateOptions::default()
+        ..StateOptions::for_resources(quorate_storage::Resources::detect())
     };
     let fsync = metrics.fsync.clone();
     let log = LogOptions {

@@ -121,6 +121,12 @@ pub trait StateStore: Clone + Send + Sync + 'static {
         self.hash_later()
     }
 
+    /// Returns by how much the caches of rows may exceed their size on a small machine. It follows the block cache.
+    #[doc(hidden)]
+    fn row_cache_factor(&self) -> usize {
+        1
+    }
+
     /// Returns whether the checkpoints of this store consist of tables, which [`check_tables`] can check.
     #[doc(hidden)]
     fn has_tables(&self) -> bool {

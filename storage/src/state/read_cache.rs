@@ -13,7 +13,7 @@ use quick_cache::Weighter;
 use quick_cache::sync::Cache;
 use quorate_state_machine::Change;
 
-/// The total size of the cached rows. Above it, rows that were not read again are evicted.
+/// The total size of the cached rows on a small machine. Above it, rows that were not read again are evicted.
 const BYTES_MAX: u64 = 8 << 20;
 /// The approximate number of rows (rooms, members, short messages) that fit into the cache.
 const ROWS_EXPECTED: usize = 25_000;
@@ -51,9 +51,10 @@ impl Weighter<Box<[u8]>, Row> for RowWeighter {
 }
 
 impl ReadCache {
-    pub(super) fn new() -> Self {
+    /// Creates a cache for `factor` times [`BYTES_MAX`].
+    pub(super) fn new(factor: usize) -> Self {
         Self {
-            rows: Cache::with_weighter(ROWS_EXPECTED, BYTES_MAX, RowWeighter),
+            rows: Cache::with_weighter(ROWS_EXPECTED * factor, BYTES_MAX * factor as u64, RowWeighter),
             changed: (0..HASH_BUCKETS).map(|_| AtomicU64::new(0)).collect(),
             range_deleted: AtomicU64::new(0),
         }
@@ -139,7 +140,7 @@ mod tests {
 
     #[test]
     fn a_cached_row_serves_all_snapshots_between_two_changes() {
-        let cache = ReadCache::new();
+        let cache = ReadCache::new(1);
         cache.invalidate(&put(b"a"), 5);
         cache.at(7).insert(b"a", Some(b"1"));
         for snapshot in [5, 6, 7, 9] {
@@ -160,7 +161,7 @@ mod tests {
 
     #[test]
     fn missing_rows_are_cached_too() {
-        let cache = ReadCache::new();
+        let cache = ReadCache::new(1);
         cache.at(3).insert(b"a", None);
         assert_eq!(cache.at(4).get(b"a"), Some(None));
         cache.invalidate(&put(b"a"), 5);
@@ -170,7 +171,7 @@ mod tests {
     /// A reader that read a row before a change may try to cache it after the change.
     #[test]
     fn a_stale_row_from_a_late_reader_is_not_cached() {
-        let cache = ReadCache::new();
+        let cache = ReadCache::new(1);
         cache.invalidate(&put(b"a"), 5);
         cache.at(4).insert(b"a", Some(b"old"));
         assert_eq!(cache.at(5).get(b"a"), None);
@@ -181,7 +182,7 @@ mod tests {
 
     #[test]
     fn a_range_deletion_invalidates_all_rows() {
-        let cache = ReadCache::new();
+        let cache = ReadCache::new(1);
         cache.at(1).insert(b"a", Some(b"1"));
         let range = Change::DeleteRange {
             from: b"x".to_vec(),
@@ -193,7 +194,7 @@ mod tests {
 
     #[test]
     fn it_has_a_bound_and_large_rows_stay_out() {
-        let cache = ReadCache::new();
+        let cache = ReadCache::new(1);
         cache.at(1).insert(b"large", Some(&[0; ROW_BYTES_MAX]));
         assert_eq!(cache.at(1).get(b"large"), None);
         for n in 0..10_000_u32 {

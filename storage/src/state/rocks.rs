@@ -152,7 +152,7 @@ impl RocksState {
         }
         pointer.clean(dir).map_err(during("clean"))?;
         let applied = read_applied(&db).map_err(|error| super::offline::unreadable(&generation_dir, error))?;
-        let generation = Arc::new(Generation::new(db, pointer, applied.last, generation_dir));
+        let generation = Arc::new(Generation::new(db, pointer, applied.last, generation_dir, &options));
         Ok(RocksState {
             shared: Arc::new(Shared {
                 state_dir: dir.to_owned(),
@@ -377,7 +377,13 @@ impl StateStore for RocksState {
         let db = DB::open(&db_options, &generation_dir).map_err(|error| failed(&error))?;
         pointer.save(state_dir).map_err(|error| failed(&error))?;
 
-        let new = Arc::new(Generation::new(db, pointer, applied.last, generation_dir));
+        let new = Arc::new(Generation::new(
+            db,
+            pointer,
+            applied.last,
+            generation_dir,
+            &self.shared.options,
+        ));
         *self.shared.current.write().unwrap_or_else(PoisonError::into_inner) = new;
         old.removal.replaced.store(true, Ordering::Release);
         Ok(applied)
@@ -389,6 +395,10 @@ impl StateStore for RocksState {
 
     fn hash_in_background(&self, is_cancelled: Arc<AtomicBool>) -> DeferredHash {
         self.hash_on_thread(Some(is_cancelled))
+    }
+
+    fn row_cache_factor(&self) -> usize {
+        self.shared.options.row_cache_factor()
     }
 
     fn has_tables(&self) -> bool {
@@ -429,11 +439,11 @@ impl Drop for RemoveOnDrop<'_> {
 
 impl Generation {
     /// Wraps a database that was just opened, so all of its data is in tables.
-    fn new(db: DB, pointer: Pointer, durable: Option<LogId>, dir: PathBuf) -> Self {
+    fn new(db: DB, pointer: Pointer, durable: Option<LogId>, dir: PathBuf, options: &StateOptions) -> Self {
         Self {
             db,
             pointer,
-            read_cache: ReadCache::new(),
+            read_cache: ReadCache::new(options.row_cache_factor()),
             gaps: Gaps::default(),
             durable: Mutex::new(durable),
             deleted: Mutex::default(),

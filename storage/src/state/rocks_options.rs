@@ -66,6 +66,8 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     // One memtable being filled, one being flushed, and two for a slow disk.
     db.set_max_write_buffer_number(4);
     db.set_max_background_jobs(options.background_jobs);
+    // Level 0 has only one compaction at a time, so more cores help only if they share it.
+    db.set_max_subcompactions((options.background_jobs.unsigned_abs() / 2).max(1));
     let files = |number: u64| i32::try_from(number).expect("a small number");
     db.set_level_zero_file_num_compaction_trigger(files(throttle::COMPACT_FROM));
     db.set_level_zero_slowdown_writes_trigger(files(throttle::SLOW_DOWN_FROM));

@@ -14,7 +14,8 @@ use quorate_service::config::{FILE_BYTES_MAX, FILE_QUOTA_BYTES, ServiceOptions};
 use quorate_service::outgoing::Proxy;
 use quorate_state_machine::VERSION_MAX;
 use quorate_state_machine::limits::{SESSION_TTL_MS_MAX, SESSION_TTL_MS_MIN};
-use quorate_storage::state::BLOCK_CACHE_BYTES;
+use quorate_storage::Resources;
+use quorate_storage::state::StateOptions;
 use raft_node::audit::Target;
 use raft_node::config::{self, Config, InvalidConfig, PeerFiles, ROUND_TRIP_MS_MAX, Timers, Tls};
 use raft_node::lifecycle::serve::RunOptions;
@@ -143,7 +144,9 @@ impl Settings {
             journal_age_max_s: storage.journal_age_max_s.unwrap_or(config::JOURNAL_AGE_MAX_S),
             journal_changes_max: storage.journal_changes_max.unwrap_or(config::JOURNAL_CHANGES_MAX),
             disk_free_min: storage.disk_free_min.unwrap_or(config::DISK_FREE_MIN),
-            block_cache_bytes: storage.block_cache_bytes.unwrap_or(BLOCK_CACHE_BYTES as u64),
+            block_cache_bytes: storage
+                .block_cache_bytes
+                .unwrap_or_else(|| StateOptions::for_resources(Resources::detect()).block_cache_bytes as u64),
             verify_interval_s: storage.verify_interval_s.unwrap_or(config::VERIFY_INTERVAL_S),
             user_rate_limit: limits.user_rate_limit.unwrap_or(0),
             user_rate_burst: limits.user_rate_burst.unwrap_or(0),

@@ -159,6 +159,10 @@ impl<S: StateStore> Machine<S> {
             };
             return Ok((vec![Vec::new(); batch.len()], now));
         }
+        // Recorded reads are compared between nodes, so they must not depend on a node's memory.
+        if reads.is_none() {
+            self.cache.set_factor(self.state.row_cache_factor());
+        }
         let (cache, mut hashes) = (std::mem::take(&mut self.cache), Vec::with_capacity(batch.len()));
         let (outcomes, (changes, cache), now) = self.state.read_once(|view| {
             let recording = reads.map(|reads| reads.of(view));

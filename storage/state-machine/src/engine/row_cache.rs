@@ -30,9 +30,17 @@ pub struct RowCache {
         reason = "only used for lookups, so its order affects nothing"
     )]
     rows: HashMap<Vec<u8>, Option<Vec<u8>>, RandomState>,
+    /// The rows that it may hold beyond [`ROWS_MAX`].
+    extra_rows: usize,
 }
 
 impl RowCache {
+    /// Lets the cache hold `factor` times as many rows as by default.
+    #[doc(hidden)]
+    pub fn set_factor(&mut self, factor: usize) {
+        self.extra_rows = factor.saturating_sub(1) * ROWS_MAX;
+    }
+
     pub(crate) fn get(&self, key: &[u8]) -> Option<&Option<Vec<u8>>> {
         self.rows.get(key)
     }
@@ -41,7 +49,7 @@ impl RowCache {
         if value.as_ref().is_some_and(|value| value.len() > VALUE_BYTES_MAX) {
             return;
         }
-        if self.rows.len() >= ROWS_MAX {
+        if self.rows.len() >= ROWS_MAX + self.extra_rows {
             self.rows.clear();
         }
         self.rows.insert(key.to_vec(), value.clone());

@@ -33,7 +33,7 @@ pub(crate) struct StorageSettings {
     #[arg(long, env = "QUORATE_DISK_FREE_MIN", value_name = "BYTES")]
     pub(crate) disk_free_min: Option<u64>,
     /// Memory for caching data that is read often (RocksDB's block cache), from 8 MiB to 1 TiB
-    /// [default: 50331648, which is 48 MiB]
+    /// [default: a sixteenth of the memory that the process may use] [example: 268435456]
     #[arg(long, env = "QUORATE_BLOCK_CACHE_BYTES", value_name = "BYTES")]
     pub(crate) block_cache_bytes: Option<u64>,
     /// Disk space for copies of uploaded files while they are in a bucket; see `quorate file store`
