@@ -2,6 +2,7 @@
 //! The rules themselves are in `quorate-state-machine`.
 
 mod applying;
+mod read_ahead;
 
 use std::collections::BTreeMap;
 use std::io;

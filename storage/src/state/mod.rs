@@ -30,6 +30,7 @@ mod throttle;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
 use bincode::{Decode, Encode};
 use quorate_state_machine::{Change, Fatal, View};
@@ -74,6 +75,12 @@ pub trait StateStore: Clone + Send + Sync + 'static {
     /// are rarely read again or that the caller caches itself.
     fn read_once<R>(&self, f: impl FnOnce(&dyn View) -> R) -> R {
         self.read(f)
+    }
+
+    /// Like `read_once`, but calls `on_wait` with the duration of each read that needed a file.
+    #[doc(hidden)]
+    fn read_reporting_waits<R>(&self, _on_wait: &dyn Fn(Duration), f: impl FnOnce(&dyn View) -> R) -> R {
+        self.read_once(f)
     }
 
     fn applied(&self) -> Result<Applied, Fatal>;

@@ -19,6 +19,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::time::Duration;
 
 use quorate_state_machine::{Change, Fatal, View};
 use rocksdb::checkpoint::Checkpoint;
@@ -267,6 +268,12 @@ impl StateStore for RocksState {
         let current = self.current();
         self.shared.load.record_use(|| current.level0_tables());
         f(&self.view(&current, None))
+    }
+
+    fn read_reporting_waits<R>(&self, on_wait: &dyn Fn(Duration), f: impl FnOnce(&dyn View) -> R) -> R {
+        let current = self.current();
+        self.shared.load.record_use(|| current.level0_tables());
+        f(&self.view(&current, None).reporting_waits(on_wait))
     }
 
     fn applied(&self) -> Result<Applied, Fatal> {

@@ -3,6 +3,8 @@
 //! Data in memory is read directly. Reads from a file run as blocking work (`block_in_place`), because a node has only
 //! one or two runtime threads and a disk may be slow. Scans skip the [gaps](super::gaps) that deleted rows leave.
 
+use std::time::{Duration, Instant};
+
 use quorate_state_machine::engine::view::{Visitor, successor};
 use quorate_state_machine::{Fatal, View};
 use rocksdb::perf::{PerfContext, PerfMetric};
@@ -31,6 +33,7 @@ pub(super) struct SnapshotView<'a> {
     gaps: &'a Gaps,
     cache: Option<ReadCacheAt<'a>>,
     alarm: Option<&'a DamageAlarm>,
+    on_wait: Option<&'a dyn Fn(Duration)>,
 }
 
 /// A scan in progress.
@@ -73,12 +76,29 @@ impl<'a> SnapshotView<'a> {
             gaps,
             cache: cache.map(|cache| cache.at(moment)),
             alarm: None,
+            on_wait: None,
         }
     }
 
     pub(super) fn reporting_to(mut self, alarm: &'a DamageAlarm) -> Self {
         self.alarm = Some(alarm);
         self
+    }
+
+    pub(super) fn reporting_waits(mut self, on_wait: &'a dyn Fn(Duration)) -> Self {
+        self.on_wait = Some(on_wait);
+        self
+    }
+
+    fn read_files<R>(&self, read: impl FnOnce() -> R) -> R {
+        block_in_place(|| {
+            let began = Instant::now();
+            let result = read();
+            if let Some(on_wait) = self.on_wait {
+                on_wait(began.elapsed());
+            }
+            result
+        })
     }
 
     fn failed(&self, error: &rocksdb::Error) -> Fatal {
@@ -88,7 +108,7 @@ impl<'a> SnapshotView<'a> {
 
     fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, rocksdb::Error> {
         match self.db.get_pinned_opt(key, &self.options) {
-            Err(error) if is_on_disk_only(&error) => block_in_place(|| {
+            Err(error) if is_on_disk_only(&error) => self.read_files(|| {
                 let options = options_at(&self.snapshot, ReadTier::All);
                 self.db.get_pinned_opt(key, &options)
             }),
@@ -99,7 +119,7 @@ impl<'a> SnapshotView<'a> {
     /// Visits the rows between `from` and `to`.
     fn walk(&self, scan: &mut Scan<'_, '_>, from: &[u8], to: &[u8]) -> Result<(), Fatal> {
         if let ScanEnd::NeedsDisk = self.walk_tier(scan, from, to, ReadTier::BlockCache)? {
-            block_in_place(|| self.walk_tier(scan, from, to, ReadTier::All))?;
+            self.read_files(|| self.walk_tier(scan, from, to, ReadTier::All))?;
         }
         Ok(())
     }

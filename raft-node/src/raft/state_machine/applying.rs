@@ -9,6 +9,7 @@ use quorate_state_machine::{Outcome, Overlay, RowCache, Topic, View};
 use quorate_storage::state::{Applied, StateStore};
 use quorate_storage::{block_in_place, block_in_place_if, log};
 
+use super::read_ahead::read_ahead;
 use super::{AppliedState, Machine, packed, read_applied_state};
 use crate::raft::types::{Entry, EntryPayload, StoredMembership, TypeConfig, to_stored_log_id};
 use crate::skipping::attempt::{ApplyError, Reads, ToSkip, apply_entry, sender_of};
@@ -164,7 +165,11 @@ impl<S: StateStore> Machine<S> {
             self.cache.set_factor(self.state.row_cache_factor());
         }
         let (cache, mut hashes) = (std::mem::take(&mut self.cache), Vec::with_capacity(batch.len()));
-        let (outcomes, (changes, cache), now) = self.state.read_once(|view| {
+        // An entry that has failed or has skipped commands is not read ahead.
+        let entries = batch
+            .iter()
+            .filter_map(|(entry, _)| packed(entry).filter(|_| reads.is_none()));
+        let (outcomes, (changes, cache), now) = read_ahead(&self.state, entries, |view| {
             let recording = reads.map(|reads| reads.of(view));
             let mut overlay = Overlay::with_cache(recording.as_ref().map_or(view, |it| it as &dyn View), cache);
             let mut outcomes = Vec::with_capacity(batch.len());
