@@ -1,7 +1,8 @@
 //! Lets background work yield to requests.
 
 use std::panic::resume_unwind;
-use std::{io, thread};
+use std::path::PathBuf;
+use std::{fs, io, thread};
 
 use nix::libc;
 
@@ -29,6 +30,18 @@ pub fn with_low_priority<R: Send>(work: impl FnOnce() -> R + Send) -> io::Result
     })
 }
 
+/// Lowers the priority of the threads that flush and compact. RocksDB's own option for that would let them starve.
+pub(crate) fn lower_rocksdb_threads() {
+    let id_of = |task: PathBuf| task.file_name()?.to_str()?.parse::<u32>().ok();
+    rocksdb_threads().filter_map(id_of).for_each(lower);
+}
+
+fn rocksdb_threads() -> impl Iterator<Item = PathBuf> {
+    let tasks = fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
+    let tasks = tasks.map(|task| task.path());
+    tasks.filter(|task| fs::read(task.join("comm")).is_ok_and(|name| name.starts_with(b"rocksdb:")))
+}
+
 /// Lowers the priority of a thread, where 0 is the caller. If a sandbox forbids that, the thread keeps its priority.
 #[allow(unsafe_code)]
 fn lower(thread: u32) {
@@ -46,6 +59,7 @@ mod tests {
     use std::path::Path;
 
     use super::*;
+    use crate::state::{RocksState, StateOptions};
 
     fn nice_of(task: &Path) -> i32 {
         let stat = std::fs::read_to_string(task.join("stat")).unwrap();
@@ -55,6 +69,14 @@ mod tests {
 
     fn own_nice() -> i32 {
         nice_of(Path::new("/proc/thread-self"))
+    }
+
+    #[test]
+    fn flushes_and_compactions_have_a_low_priority() {
+        let dir = tempfile::tempdir().unwrap();
+        let _state = RocksState::open(dir.path(), StateOptions::default(), std::sync::Arc::new(drop)).unwrap();
+        let low = (own_nice() + NICE_STEP).min(19);
+        assert!(rocksdb_threads().filter(|task| nice_of(task) == low).count() >= 2);
     }
 
     #[test]

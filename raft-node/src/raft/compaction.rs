@@ -38,6 +38,9 @@ const KEEP_ENTRIES_MIN: u64 = 64;
 const BACKLOG_FACTOR: u64 = 4;
 /// How long to wait for the Raft core to adopt a snapshot. After a time-out, a later pass tries again.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long a purge is put off while the log prepares its next file.
+const NEXT_FILE_TIMEOUT: Duration = Duration::from_secs(2);
+const NEXT_FILE_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How much of the log is kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -116,7 +119,7 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
             }
         }
         let purge_upto = by_bytes.max(by_age).min(backed_up.or(Some(u64::MAX)));
-        if let Err(error) = compact(&core, &snapshots, purge_upto).await {
+        if let Err(error) = compact(&core, &log, &snapshots, purge_upto).await {
             tracing::warn!(%error, "failed to take a snapshot, so the log was not compacted");
         }
     }
@@ -185,6 +188,7 @@ fn random_threshold(bytes_max: u64, rng: &mut impl Rng) -> u64 {
 
 async fn compact<S: StateStore>(
     core: &NodeCore<S>,
+    log: &impl LogStore,
     snapshots: &Snapshots<S>,
     purge_upto: Option<u64>,
 ) -> io::Result<()> {
@@ -198,6 +202,10 @@ async fn compact<S: StateStore>(
         "took a snapshot"
     );
     if let Some(upto) = purge_upto.filter(|upto| *upto > 0) {
+        let deadline = Instant::now() + NEXT_FILE_TIMEOUT;
+        while log.is_preparing_file() && Instant::now() < deadline {
+            tokio::time::sleep(NEXT_FILE_POLL_INTERVAL).await;
+        }
         purge(core, upto).await?;
     }
     Ok(())

@@ -288,6 +288,10 @@ impl LogStore for DiskLog {
         read
     }
 
+    fn is_preparing_file(&self) -> bool {
+        matches!(&self.handle.files, Files::Segments(segments) if segments.spares.is_preparing.load(Ordering::SeqCst))
+    }
+
     fn reclaim(&self) {
         if let Files::Segments(segments) = &self.handle.files {
             segments.reclaim();

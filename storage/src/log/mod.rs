@@ -140,6 +140,12 @@ pub trait LogStore: Clone + Send + Sync + 'static {
     /// Frees disk space that is reserved for reuse. Called when the disk is nearly full.
     fn reclaim(&self) {}
 
+    /// Returns whether the log's next file is not ready yet. A purge needs that file, so appends would wait behind it.
+    #[doc(hidden)]
+    fn is_preparing_file(&self) -> bool {
+        false
+    }
+
     /// Returns the smallest known index after which the entries total at most `bytes` (see [`Record::cost_bytes`]), or
     /// `None` if the whole log fits. Used to purge by size. The result may be too high by about 1 MiB of entries.
     fn index_to_keep_bytes(&self, bytes: u64) -> Option<u64>;

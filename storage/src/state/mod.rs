@@ -151,10 +151,10 @@ pub trait StateStore: Clone + Send + Sync + 'static {
 
 /// Rejects changes to the store's reserved keys, which could destroy the store's own metadata.
 fn refuse_reserved(changes: &[Change]) -> Result<(), Fatal> {
-    let key = |change: &Change| match change {
-        Change::Put { key, .. } | Change::Delete { key } | Change::DeleteRange { from: key, .. } => key.clone(),
-    };
-    match changes.iter().map(key).find(|key| key.as_slice() < USER_KEYS_FROM) {
+    let mut keys = changes.iter().map(|change| match change {
+        Change::Put { key, .. } | Change::Delete { key } | Change::DeleteRange { from: key, .. } => key,
+    });
+    match keys.find(|key| key.as_slice() < USER_KEYS_FROM) {
         Some(key) => Err(Fatal::Corrupt(format!(
             "a write tried to change the reserved key {key:02x?}"
         ))),

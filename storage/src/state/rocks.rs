@@ -33,7 +33,7 @@ use super::pointer::Pointer;
 use super::read_cache::ReadCache;
 use super::rocks_options::db_options;
 use super::snapshot_view::SnapshotView;
-use super::throttle::Load;
+use super::throttle::{Load, PENDING_BYTES_PER_TABLE};
 use super::{
     Applied, DeferredHash, StateOptions, StateStats, StateStore, applied, inspect_checkpoint, refuse_reserved,
     small_ranges, stall,
@@ -43,6 +43,7 @@ use crate::error::{FatalHook, OpenError};
 use crate::framing;
 use crate::jitter::jittered;
 use crate::log::LogId;
+use crate::priority::lower_rocksdb_threads;
 use crate::small_file;
 
 /// A handle to the state. Dropping the last handle closes it.
@@ -151,6 +152,7 @@ impl RocksState {
             small_file::sync_tree(dir).map_err(during("sync"))?;
             pointer.save(dir).map_err(during("write the file `POINTER` in"))?;
         }
+        lower_rocksdb_threads();
         pointer.clean(dir).map_err(during("clean"))?;
         let applied = read_applied(&db).map_err(|error| super::offline::unreadable(&generation_dir, error))?;
         let generation = Arc::new(Generation::new(db, pointer, applied.last, generation_dir, &options));
@@ -471,9 +473,12 @@ impl Generation {
         *durable = upto.max(*durable);
     }
 
+    /// Returns how far compactions are behind, counted in tables of level 0.
     fn level0_tables(&self) -> u64 {
         let found = self.db.property_value("rocksdb.num-files-at-level0").ok().flatten();
-        found.and_then(|number| number.parse().ok()).unwrap_or(0)
+        let tables: u64 = found.and_then(|number| number.parse().ok()).unwrap_or(0);
+        let pending = self.db.property_int_value("rocksdb.estimate-pending-compaction-bytes");
+        tables + pending.ok().flatten().unwrap_or(0) / PENDING_BYTES_PER_TABLE
     }
 
     fn remember_deleted(&self, ranges: Vec<KeyRange>) {

@@ -63,6 +63,15 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     // Copying each table into the page cache costs more CPU time than building it. Most of a table is never read during
     // its lifetime, and the rest enters the page cache when it is read.
     db.set_use_direct_io_for_flush_and_compaction(small_file::supports_direct_io(state_dir));
+    // A sync of the log waits for the requests that the disk already has, so they are kept small.
+    db.set_writable_file_max_buffer_size(256 << 10);
+    db.set_compaction_readahead_size(512 << 10);
+    // Otherwise the last reader of an old table or memtable deletes it, on a thread that serves requests.
+    db.set_avoid_unnecessary_blocking_io(true);
+    // Deleting a large file holds up the log's syncs, and a compaction rewrites whole tables for a few new rows. Deeper
+    // levels change rarely, and have larger tables so that there are not too many.
+    db.set_target_file_size_base(8 << 20);
+    db.set_target_file_size_multiplier(2);
     // One memtable being filled, one being flushed, and two for a slow disk.
     db.set_max_write_buffer_number(4);
     db.set_max_background_jobs(options.background_jobs);

@@ -11,7 +11,7 @@ use quorate_state_machine::Fatal;
 
 use super::damage::means_damage;
 use super::{Applied, inspect_checkpoint};
-use crate::small_file;
+use crate::{small_file, with_low_priority};
 
 /// RocksDB's `RateLimiter::Mode::kReadsOnly` and `Env::IO_LOW`. Its C header has no names for them.
 const LIMIT_READS: i32 = 0;
@@ -27,7 +27,8 @@ pub fn check_tables(dir: &Path, bytes_per_s: u64) -> Result<Applied, Fatal> {
     let applied = inspect_checkpoint(dir, |_, applied| applied.clone())?;
     let path = CString::new(dir.as_os_str().as_bytes()).map_err(|error| Fatal::Io(error.to_string()))?;
     let bytes_per_s = i64::try_from(bytes_per_s).unwrap_or(i64::MAX).max(1 << 20);
-    match verify_checksums(&path, small_file::supports_direct_io(dir), bytes_per_s) {
+    let verify = || verify_checksums(&path, small_file::supports_direct_io(dir), bytes_per_s);
+    match with_low_priority(verify).map_err(|error| Fatal::Io(error.to_string()))? {
         Ok(()) => Ok(applied),
         Err(error) if means_damage(&error) => Err(Fatal::Corrupt(error)),
         Err(error) => Err(Fatal::Io(error)),

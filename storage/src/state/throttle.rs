@@ -28,6 +28,9 @@ const SLEEP_RATIOS: [(u64, u32); 4] = [(11, 7), (14, 3), (17, 2), (20, 1)];
 /// The number of level 0 tables at which RocksDB slows down writes. At `STOP_AT` it stops them.
 pub(super) const SLOW_DOWN_FROM: u64 = 28;
 pub(super) const STOP_AT: u64 = 44;
+/// This much waiting work counts as one more table. With several jobs, level 0 can stay small while deeper levels fall
+/// behind, and RocksDB slows down writes at 64 GiB.
+pub(super) const PENDING_BYTES_PER_TABLE: u64 = 1 << 30;
 
 /// After this time without reads or writes, the node counts as idle and compactions do not sleep.
 const IDLE_AFTER: Duration = Duration::from_millis(100);

@@ -53,7 +53,10 @@ impl Directory {
             let permit = NODE_THREADS.acquire().await.map_err(Failure::local)?;
             let (done, result) = oneshot::channel();
             let thread = std::thread::Builder::new().name("backup-io".to_owned());
-            let spawned = thread.spawn(move || drop((done.send(work()), permit)));
+            let spawned = thread.spawn(move || {
+                quorate_storage::lower_thread_priority();
+                drop((done.send(work()), permit));
+            });
             spawned.map_err(Failure::local)?;
             result.await.map_err(Failure::local)?
         };

@@ -299,6 +299,7 @@ pub fn is_damage(failure: &Failure) -> bool {
 pub async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {
+    let work = move || -> Result<T, Failure> { quorate_storage::with_low_priority(work).map_err(Failure::local)? };
     tokio::task::spawn_blocking(work).await.map_err(Failure::local)?
 }
 

@@ -13,9 +13,11 @@ use std::thread::JoinHandle;
 
 use crate::small_file;
 
-/// The bytes written per sync while a file is filled with zeros. Kept small so that the log's own syncs are not
-/// delayed.
+/// The size of a write while a file is filled with zeros.
 const FILL_BYTES: usize = 64 << 10;
+/// The zeros written per sync. More would delay the log's own syncs. With fewer, a busy log would be full before its
+/// next file is ready.
+const FILL_SYNC_BYTES: u64 = 4 * FILL_BYTES as u64;
 /// The size of a new log's first segment. Sizes double from there, because many logs stay small.
 const FIRST_BYTES: u64 = 1 << 20;
 /// Spare files (purged segments that are kept for reuse) may take up at most `1 / SPARE_SPACE_DIVISOR` of the free disk
@@ -239,8 +241,10 @@ fn fill(file: &File, from: u64, to: u64) -> io::Result<()> {
     while at < to {
         let length = usize::try_from(to - at).unwrap_or(FILL_BYTES).min(FILL_BYTES);
         file.write_all_at(&zeros[..length], at)?;
-        file.sync_data()?;
         at += length as u64;
+        if at == to || (at - from).is_multiple_of(FILL_SYNC_BYTES) {
+            file.sync_data()?;
+        }
     }
     Ok(())
 }

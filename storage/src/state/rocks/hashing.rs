@@ -32,6 +32,9 @@ impl RocksState {
     }
 
     fn hash_of(&self, snapshot: &Snapshot<'_>, is_cancelled: Option<&AtomicBool>) -> Result<u128, Fatal> {
+        if is_cancelled.is_some() {
+            crate::lower_thread_priority();
+        }
         let mut hash = StateHash::new();
         let mut next = Some(USER_KEYS_FROM.to_vec());
         while let Some(from) = next {
