@@ -16,6 +16,7 @@ use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver;
 use quorate_client::wire::{BackupCheck, Finding};
 use quorate_search::Search;
+use quorate_service::admission::background;
 use quorate_service::files::store::SharedFileStore;
 use quorate_service::replica::{
     AdminError, Backup, BackupProgress, ClusterStatus, DiskProgress, Level, MembershipChange, NewNode, NodeStatus,
@@ -543,8 +544,15 @@ impl<S: StateStore> NodeCore<S> {
         self.check_accounts().map_err(ReplicaError::NotReady)?;
         let refused = self.book.confirmations.check();
         refused.map_err(|refusal| ReplicaError::NotReady(refusal.to_string()))?;
-        let may_take_long = question.may_take_long();
-        let read = || self.state.read(|view| question.put_to(view));
+        let (may_take_long, is_background) = (question.may_take_long(), question.is_background());
+        let mut answer = || self.state.read(|view| question.put_to(view));
+        let read = move || {
+            if is_background {
+                background::run(answer)
+            } else {
+                answer()
+            }
+        };
         block_in_place_if(may_take_long, read).map_err(|error| {
             (self.on_fatal)(error.to_string());
             ReplicaError::ShuttingDown

@@ -192,7 +192,9 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
         upload: Mutex::new(upload),
         events_max: EVENTS_MAX,
     };
-    let mut answered = offload::run(pin!((endpoint.handler)(&call)), &call.offload, None).await;
+    let timeout = service.limits.request_timeout;
+    let parsing = service.long_work.acquire_for_body(call.body.len(), timeout).await?;
+    let mut answered = offload::run(pin!((endpoint.handler)(&call)), &call.offload, parsing).await;
     for events_max in size::FEWER_EVENTS {
         if (endpoint.method == Method::GET || class == Class::Wait) && size::is_too_large(&answered) {
             drop(answered);

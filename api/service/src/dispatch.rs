@@ -299,7 +299,7 @@ impl Service {
         if context.caller != Caller::Root {
             self.check_contact()?;
         }
-        let mut limited = Limited::new(query, &context.caller, QUICK_BYTES_MAX);
+        let mut limited = Limited::new(query, &context.caller, QUICK_BYTES_MAX).with_few_rows();
         self.run_query(context.request, &mut limited, consistency.options(context))
             .await?;
         Ok(limited.into_outcome())

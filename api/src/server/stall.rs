@@ -1,8 +1,8 @@
 //! Disconnects clients that do not read their responses. The wrapper sits directly on the TCP socket, below TLS, where
-//! it can see how many bytes the peer has accepted.
+//! it can see how many bytes the peer has accepted. It also lets other tasks run while a fast peer takes a large response.
 
 use std::io;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
@@ -14,6 +14,8 @@ use tokio::time::Sleep;
 /// The maximum total size of a vectored write that is copied into one buffer. Up to this size, copying is cheaper than
 /// a vectored system call.
 const COALESCE_BYTES_MAX: usize = 2048;
+/// Copying and encrypting so many bytes takes well under a millisecond. Then the other tasks get their turn.
+const TURN_BYTES: usize = 512 << 10;
 
 /// A callback that lets a request handler change the options of its socket, which the handler cannot access directly.
 /// The connection runs the callback once, at the next flush.
@@ -27,6 +29,8 @@ pub(crate) struct StallTimeout<S> {
     stall: Option<Pin<Box<Sleep>>>,
     /// The bytes that the peer has accepted since the stall timer started.
     written_bytes: usize,
+    /// The bytes that were written since the last flush or turn.
+    turn_bytes: usize,
     callback: Option<SocketCallback<S>>,
 }
 
@@ -37,6 +41,7 @@ impl<S> StallTimeout<S> {
             write_stall_timeout,
             stall: None,
             written_bytes: 0,
+            turn_bytes: 0,
             callback: None,
         }
     }
@@ -51,6 +56,7 @@ impl<S> StallTimeout<S> {
 
     /// Records that the peer accepted `bytes`, and stops the stall timer once it has accepted enough.
     fn record_written(&mut self, bytes: usize) {
+        self.turn_bytes += bytes;
         if self.stall.is_none() {
             return;
         }
@@ -58,6 +64,15 @@ impl<S> StallTimeout<S> {
         if self.written_bytes >= WRITTEN_BYTES_MIN {
             self.clear_stall();
         }
+    }
+
+    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        if self.turn_bytes < TURN_BYTES {
+            return Poll::Ready(());
+        }
+        self.turn_bytes = 0;
+        // This wakes the task after the runtime has looked at its other sockets.
+        pin!(tokio::task::yield_now()).poll(cx)
     }
 
     fn clear_stall(&mut self) {
@@ -87,7 +102,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for StallTimeout<S> {
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for StallTimeout<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        let polled = Pin::new(&mut self.socket).poll_write(cx, buf);
+        ready!(self.poll_turn(cx));
+        let polled = Pin::new(&mut self.socket).poll_write(cx, &buf[..buf.len().min(TURN_BYTES)]);
         if let Poll::Ready(Ok(bytes)) = polled {
             self.record_written(bytes);
         }
@@ -100,6 +116,12 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for StallTimeout<S> {
         bufs: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let bytes: usize = bufs.iter().map(|buf| buf.len()).sum();
+        if bytes > TURN_BYTES
+            && let Some(first) = bufs.iter().find(|buf| !buf.is_empty())
+        {
+            return self.poll_write(cx, first);
+        }
+        ready!(self.poll_turn(cx));
         let polled = if bytes <= COALESCE_BYTES_MAX {
             let mut piece = [0; COALESCE_BYTES_MAX];
             let mut rest = piece.as_mut_slice();
@@ -131,6 +153,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for StallTimeout<S> {
         if polled.is_ready() {
             // hyper flushes only after it has written all its data, so the stall is over.
             self.clear_stall();
+            self.turn_bytes = 0;
         }
         self.check_stall(cx, polled)
     }
@@ -169,6 +192,22 @@ mod tests {
             received.unwrap();
             assert!(read == whole, "{sizes:?}");
         }
+    }
+
+    #[tokio::test]
+    async fn a_large_write_to_a_fast_peer_takes_turns() {
+        use tokio::io::AsyncWriteExt;
+        let mut socket = StallTimeout::new(Vec::<u8>::new(), Duration::from_secs(20));
+        let (whole, mut polls) = (vec![7_u8; 3 * TURN_BYTES], 0);
+        let mut rest = whole.as_slice();
+        let mut writing = Box::pin(socket.write_all_buf(&mut rest));
+        let counted = std::future::poll_fn(|cx| {
+            polls += 1;
+            writing.as_mut().poll(cx)
+        });
+        counted.await.unwrap();
+        drop(writing);
+        assert_eq!((polls, socket.get_ref().len()), (3, whole.len()));
     }
 
     #[tokio::test]

@@ -132,6 +132,7 @@ impl Serve {
         if let Some((path, root)) = token_file.zip(config.accounts.root_token.clone()) {
             root_token::watch_file(path, root).map_err(Failure::local)?;
         }
+        quorate_service::admission::background::enable(quorate_storage::lower_thread_priority);
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(worker_threads.into())
             .enable_all()

@@ -25,6 +25,22 @@ const COUNTED_BYTES_MAX: usize = 64 << 20;
 /// The number of extra copies of a query's rows that are charged to the memory budget. The one copy is the JSON that is
 /// built from the rows.
 const COPIES: usize = 1;
+/// The rows that a request may read without a permit: on a worker thread of the runtime, and on a blocking thread. Each
+/// takes about a microsecond, even if it is empty or missing.
+const WORKER_ROWS_MAX: usize = 1024;
+const BLOCKING_ROWS_MAX: usize = 4096;
+/// Starting a scan takes as long as reading this many rows.
+const SEEK_ROWS: usize = 4;
+
+thread_local! {
+    /// The work of the query that runs on this thread, in rows.
+    static ROWS: Cell<usize> = const { Cell::new(0) };
+}
+
+/// Counts work against the limit of this thread's query, which notices that at its next row.
+pub(crate) fn charge(rows: usize) {
+    ROWS.set(ROWS.get().saturating_add(rows));
+}
 
 /// Queries this node's state for a stream. Returns `None` if the query reads more than `bytes_max` bytes of rows.
 pub async fn query_limited<Q: TypedQuery>(
@@ -60,6 +76,7 @@ pub(crate) struct Limited<'a> {
     query: &'a mut dyn AnyQuery,
     caller: &'a Caller,
     bytes_max: usize,
+    rows_max: usize,
     outcome: Result<(), TooLarge>,
 }
 
@@ -76,8 +93,18 @@ impl<'a> Limited<'a> {
             query,
             caller,
             bytes_max,
+            rows_max: usize::MAX,
             outcome: Ok(()),
         }
+    }
+
+    /// Also abandons the query after many rows, however small they are.
+    pub(crate) fn with_few_rows(mut self) -> Self {
+        self.rows_max = match self.query.may_take_long() {
+            true => BLOCKING_ROWS_MAX,
+            false => WORKER_ROWS_MAX,
+        };
+        self
     }
 
     pub(crate) fn into_outcome(self) -> Result<(), TooLarge> {
@@ -92,7 +119,7 @@ impl AnyQuery for Limited<'_> {
 
     fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal> {
         let refuse = |_| Err(Error::new(Kind::Overloaded, "the query is large and will be run again"));
-        let meter = Meter::new(view, self.bytes_max, &refuse);
+        let meter = Meter::new(view, self.bytes_max, self.rows_max, &refuse);
         let answered = self.query.put_to(&meter);
         self.outcome = match meter.refused.take() {
             Some(_) => Err(too_large(view, self.caller)?),
@@ -102,7 +129,7 @@ impl AnyQuery for Limited<'_> {
     }
 }
 
-/// A large query. The replica runs it on a blocking thread.
+/// A large query. The replica runs it on a thread of low priority.
 pub(crate) struct Metered<'a> {
     query: &'a mut dyn AnyQuery,
     /// `None` if the caller is root.
@@ -134,6 +161,10 @@ impl AnyQuery for Metered<'_> {
         true
     }
 
+    fn is_background(&self) -> bool {
+        true
+    }
+
     fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal> {
         let (budget, caller) = (self.budget, self.caller.clone());
         let share = RefCell::new(None);
@@ -142,7 +173,7 @@ impl AnyQuery for Metered<'_> {
             let share = share.get_or_insert_with(|| Share::large(caller.clone()));
             budget.grow_with_copies(share, bytes.min(COUNTED_BYTES_MAX), COPIES)
         };
-        let meter = Meter::new(view, STEP_BYTES, &count);
+        let meter = Meter::new(view, STEP_BYTES, usize::MAX, &count);
         let answered = self.query.put_to(&meter);
         self.outcome = match meter.refused.take() {
             Some(error) => Err(error),
@@ -177,6 +208,8 @@ fn too_large(view: &dyn View, caller: &Caller) -> Result<TooLarge, Fatal> {
 struct Meter<'a> {
     view: &'a dyn View,
     step_bytes: usize,
+    /// Beyond this, each row is reported.
+    rows_max: usize,
     report: &'a dyn Fn(usize) -> Result<(), Error>,
     bytes: Cell<usize>,
     reported: Cell<usize>,
@@ -184,10 +217,17 @@ struct Meter<'a> {
 }
 
 impl<'a> Meter<'a> {
-    fn new(view: &'a dyn View, step_bytes: usize, report: &'a dyn Fn(usize) -> Result<(), Error>) -> Self {
+    fn new(
+        view: &'a dyn View,
+        step_bytes: usize,
+        rows_max: usize,
+        report: &'a dyn Fn(usize) -> Result<(), Error>,
+    ) -> Self {
+        ROWS.set(0);
         Self {
             view,
             step_bytes,
+            rows_max,
             report,
             bytes: Cell::new(0),
             reported: Cell::new(0),
@@ -195,10 +235,11 @@ impl<'a> Meter<'a> {
         }
     }
 
-    fn count(&self, value: &[u8]) -> Result<(), Fatal> {
+    fn count(&self, rows: usize, value: &[u8]) -> Result<(), Fatal> {
+        charge(rows);
         let bytes = self.bytes.get() + value.len();
         self.bytes.set(bytes);
-        if bytes - self.reported.get() > self.step_bytes {
+        if bytes - self.reported.get() > self.step_bytes || ROWS.get() > self.rows_max {
             (self.report)(bytes).map_err(|error| {
                 self.refused.set(Some(error));
                 Fatal::Io("the read was abandoned".to_owned())
@@ -212,18 +253,62 @@ impl<'a> Meter<'a> {
 impl View for Meter<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fatal> {
         let value = self.view.get(key)?;
-        self.count(value.as_deref().unwrap_or_default())?;
+        self.count(1, value.as_deref().unwrap_or_default())?;
         Ok(value)
     }
 
     fn look(&self, key: &[u8], look: &mut dyn FnMut(&[u8]) -> Result<(), Fatal>) -> Result<bool, Fatal> {
+        self.count(1, &[])?;
         self.view
-            .look(key, &mut |value| self.count(value).and_then(|()| look(value)))
+            .look(key, &mut |value| self.count(0, value).and_then(|()| look(value)))
     }
 
     fn visit(&self, from: &[u8], to: &[u8], reverse: bool, limit: usize, visit: &mut Visitor<'_>) -> Result<(), Fatal> {
+        self.count(SEEK_ROWS, &[])?;
         self.view.visit(from, to, reverse, limit, &mut |key, value| {
-            self.count(value).and_then(|()| visit(key, value))
+            self.count(1, value).and_then(|()| visit(key, value))
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_state_machine::Memory;
+
+    use super::*;
+    use crate::markdown::to_html;
+
+    type Step = fn(&dyn View) -> Result<(), Fatal>;
+
+    /// A query that claims to be short.
+    struct Repeat(usize, Step);
+
+    impl AnyQuery for Repeat {
+        fn may_take_long(&self) -> bool {
+            false
+        }
+
+        fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal> {
+            (0..self.0).try_for_each(|_| (self.1)(view))
+        }
+    }
+
+    fn is_large(times: usize, step: Step) -> bool {
+        let (mut query, caller) = (Repeat(times, step), Caller::Root);
+        let mut limited = Limited::new(&mut query, &caller, usize::MAX).with_few_rows();
+        limited.put_to(&Memory::default()).unwrap();
+        limited.into_outcome().is_err()
+    }
+
+    #[test]
+    fn much_work_makes_a_query_large_although_it_reads_no_bytes() {
+        let check = |times: usize, step: Step| assert!(is_large(times, step) && !is_large(1, step));
+        check(2000, |view| view.get(b"a").map(drop));
+        check(2000, |view| view.look(b"a", &mut |_| Ok(())).map(drop));
+        check(500, |view| view.scan(b"a", b"b", false, 1).map(drop));
+        check(50, |view| {
+            assert!(to_html(&"*tea* ".repeat(100), false).is_some());
+            view.get(b"a").map(drop)
+        });
     }
 }

@@ -1,5 +1,7 @@
 //! Whether the node has capacity for a request: concurrency limits, memory budgets, rate limits and fair queues.
 
+#[doc(hidden)]
+pub mod background;
 pub mod body;
 pub mod budget;
 pub mod caller_permits;

@@ -21,6 +21,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::transfer_slots::TransferSlot;
+use crate::admission::background;
 use crate::error::{Error, Kind};
 use crate::files::store::FileStore;
 
@@ -147,7 +148,7 @@ impl Thumbnails {
             original.extend_from_slice(&piece);
         }
         let work = tokio::task::spawn_blocking(move || {
-            let made = shrink(original, format, frame);
+            let made = background::run(move || shrink(original, format, frame));
             kept.insert(key, made.clone());
             drop(permit);
             made

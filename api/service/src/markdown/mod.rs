@@ -16,6 +16,8 @@ use quick_cache::sync::Cache;
 use regex::Regex;
 
 use self::search::Search;
+use crate::admission::metered;
+use crate::admission::offload::block_in_place_if;
 
 /// A text with longer HTML stays plain.
 const HTML_BYTES_MAX: usize = 128 << 10;
@@ -29,6 +31,8 @@ static TOO_COMPLEX: LazyLock<Regex> =
 const UNCACHED_BYTES_MAX: usize = 1 << 10;
 /// These take at most 24 MiB. When the cache is full, it drops the texts that are read least.
 const CACHED_TEXTS_MAX: usize = 128;
+/// Converting so many bytes or cells takes about as long as reading a row.
+const BYTES_PER_ROW: usize = 16;
 
 type HtmlCache = Cache<(String, bool), Option<String>>;
 
@@ -43,14 +47,16 @@ pub fn to_html(text: &str, is_typed: bool) -> Option<String> {
     if let Some(html) = CACHE.get(&key) {
         return html;
     }
-    let html = convert(text, is_typed);
+    let html = block_in_place_if(true, || convert(text, is_typed));
     CACHE.insert(key, html.clone());
     html
 }
 
 fn convert(text: &str, is_typed: bool) -> Option<String> {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    if text.split("\n\n").map(cells_max_of).sum::<usize>() > CELLS_MAX || TOO_COMPLEX.is_match(&text) {
+    let cells: usize = text.split("\n\n").map(cells_max_of).sum();
+    metered::charge((text.len() + cells.min(CELLS_MAX)) / BYTES_PER_ROW);
+    if cells > CELLS_MAX || TOO_COMPLEX.is_match(&text) {
         return None;
     }
     let search = Search::new(&text);

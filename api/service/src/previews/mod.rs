@@ -19,6 +19,7 @@ use reqwest::Url;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 
+use crate::admission::background;
 use crate::config::Limits;
 use crate::files::thumbnails;
 use crate::outgoing::{Outgoing, Proxy, SendError};
@@ -171,7 +172,7 @@ impl Fetcher {
         let permit = Arc::clone(permits).acquire_owned().await;
         let task = tokio::task::spawn_blocking(move || {
             let _permit = permit;
-            work()
+            background::run(work)
         });
         task.await.ok()
     }

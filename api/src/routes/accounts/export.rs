@@ -10,6 +10,7 @@ use bytes::Bytes;
 use futures::StreamExt;
 use http::{HeaderValue, Method, StatusCode, header};
 use quorate_client::wire;
+use quorate_service::admission::background;
 use quorate_service::context::Context;
 use quorate_service::dispatch::Consistency;
 use quorate_service::files::download;
@@ -170,6 +171,15 @@ impl Export {
         let [month, day, hour, minute] = [now.month(), now.day(), now.hour(), now.minute()].map(i8::unsigned_abs);
         let now = zip::DateTime::from_date_and_time(now.year().unsigned_abs(), month, day, hour, minute, 0);
         let options = options.last_modified_time(now.unwrap_or_default());
+        background::run(|| self.write_rows(zip, options))?;
+        let files = |from| ListMade::new(Made::Files, from);
+        self.each(zip, files, |zip, item| match item {
+            MadeItem::File(file) => self.write_file(zip, &file, options),
+            _ => Ok(()),
+        })
+    }
+
+    fn write_rows(&self, zip: &mut Zip, options: SimpleFileOptions) -> Result<(), Failure> {
         zip.start_file("user.json", options)?;
         zip.write_all(&self.account()?.finish())?;
         zip.start_file("rooms.jsonl", options)?;
@@ -205,11 +215,7 @@ impl Export {
             zip.start_file(format!("matrix/{name}.jsonl"), options)?;
             self.each(zip, |from| ListMatrixData { kind, from }, write_line)?;
         }
-        let files = |from| ListMade::new(Made::Files, from);
-        self.each(zip, files, |zip, item| match item {
-            MadeItem::File(file) => self.write_file(zip, &file, options),
-            _ => Ok(()),
-        })
+        Ok(())
     }
 
     fn account(&self) -> Result<Object, Failure> {
@@ -304,7 +310,8 @@ impl Export {
                 .block_on(download.read(0..file.content.bytes))
                 .map_err(|error| error.detail)?;
             while let Some(piece) = self.runtime.block_on(pieces.next()) {
-                zip.write_all(&piece?)?;
+                let piece = piece?;
+                background::run(|| zip.write_all(&piece))?;
             }
         }
         Ok(())

@@ -7,6 +7,7 @@ use axum::response::Response;
 use http::StatusCode;
 use http_body_util::BodyExt;
 use quorate_client::wire;
+use quorate_service::admission::offload::{self, HUGE_BYTES, Offload};
 use quorate_service::admission::response_budget;
 use quorate_service::dispatch::Committed;
 use quorate_state_machine::bus::txn::{CONDITIONS_MAX, Condition, OPERATIONS_MAX, Subject, operation_name};
@@ -82,7 +83,9 @@ async fn transact(call: Call, routes: Arc<[Route]>) -> Result<Response, Problem>
     } else {
         otherwise_paused
     };
-    let body = encode_outcome(&committed, paused).await?;
+    // A small request can have a large answer.
+    let long = Offload::new(answer_bytes > 4 * HUGE_BYTES);
+    let body = offload::run(std::pin::pin!(encode_outcome(&committed, paused)), &long, None).await?;
     let mut response = response_budget::attach_share(
         share.protected(),
         body.len() as u64,

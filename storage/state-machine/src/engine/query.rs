@@ -60,6 +60,12 @@ pub struct QueryContext<'a> {
 pub trait AnyQuery: Send {
     fn may_take_long(&self) -> bool;
 
+    /// Returns whether the query has proved to be so long that it should run at a low priority.
+    #[doc(hidden)]
+    fn is_background(&self) -> bool {
+        false
+    }
+
     fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal>;
 }
 
