@@ -10,10 +10,12 @@ use super::recipient::RoomFacts;
 use super::rules::{LOCALPART, USER_ID};
 
 /// A pattern is matched with this many characters at the beginning of a text.
-const TEXT_CHARS_MAX: usize = 2000;
+pub(super) const TEXT_CHARS_MAX: usize = 2000;
 /// The number of comparisons that one user's patterns may take for one event. Further long ones do not match.
-const COMPARISONS_MAX: usize = 2_000_000;
+pub(super) const COMPARISONS_MAX: usize = 2_000_000;
 const CHEAP_COMPARISONS_MAX: usize = 1000;
+/// The approximate memory of findings that may be kept.
+const KEPT_BYTES_MAX: usize = 2048;
 
 /// An event, as the rules of one user see it.
 pub(crate) struct Subject<'a> {
@@ -40,6 +42,19 @@ pub(super) struct Findings {
 }
 
 impl Findings {
+    /// Returns whether these are small, and hold nothing that the sender has written.
+    pub(super) fn may_be_kept(&self) -> bool {
+        let is_usual = |value: &Value| match value {
+            Value::String(text) => ["m.text", "m.notice"].contains(&text.as_str()),
+            Value::Object(fields) => fields.is_empty(),
+            _ => false,
+        };
+        let keys = self.values.keys().flatten().map(String::len);
+        let parts = self.patterns.iter().flat_map(|(parts, _)| parts);
+        let sizes = keys.chain(parts.map(|part| size_of_val(part.as_slice())));
+        self.values.values().flatten().all(is_usual) && sizes.map(|bytes| bytes + 64).sum::<usize>() <= KEPT_BYTES_MAX
+    }
+
     /// Returns whether the rules would find the same in another event. Adds the comparisons to `spent`.
     pub(super) fn hold_for(&self, sender: &str, content: &Value, spent: &mut usize) -> bool {
         let (body, lowered) = (content["body"].as_str(), OnceCell::new());
@@ -193,7 +208,11 @@ impl<'a> Subject<'a> {
 type Part = Vec<Option<char>>;
 
 fn lower(text: &str) -> Vec<char> {
-    text.chars().take(TEXT_CHARS_MAX).flat_map(char::to_lowercase).collect()
+    let start = &text.as_bytes()[..text.len().min(TEXT_CHARS_MAX)];
+    match start.is_ascii() {
+        true => start.iter().map(|byte| char::from(byte.to_ascii_lowercase())).collect(),
+        false => text.chars().take(TEXT_CHARS_MAX).flat_map(char::to_lowercase).collect(),
+    }
 }
 
 /// Returns whether the parts occur in their order and span the text. If `in_words`, they need only span whole words.

@@ -2,14 +2,15 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, HashMap};
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use quorate_service::admission::offload::block_in_place_if;
 use quorate_state_machine::matrix::kinds::REDACTION;
 use quorate_state_machine::matrix::{Event, Membership, Point, RoomView, Snapshot, ids};
 use quorate_state_machine::{Fatal, RoomId, UserId};
 
-use super::recipient::{Recipient, RoomFacts};
+use super::recipient::{Recipient, RoomFacts, Usual};
+use super::rules::hash;
 
 /// A count looks at this many of a room's last events, and at older mentions. It keeps as many, highlights first.
 const EVENTS_MAX: usize = 500;
@@ -28,6 +29,8 @@ const SAMPLE_MESSAGES: u64 = 2;
 const CACHED_EVENTS_MAX: usize = 200_000;
 /// What a room counts for in the cache, beside its events.
 const ROOM_OVERHEAD_EVENTS: usize = 4;
+/// The number of usual decisions, of about 2 KiB, that are kept. Then all are dropped, and the rules decide again.
+const USUAL_DECISIONS_MAX: usize = 8192;
 /// The number on the app's icon counts the unread rooms among this many recent ones.
 const BADGE_ROOMS_MAX: usize = 100;
 
@@ -118,8 +121,10 @@ impl<'a> Counter<'a> {
         };
         let (is_muted, level) = room.native_settings()?;
         if let Some(events) = self.unread(room, room_id, level, purpose == Purpose::Badge && !is_muted)? {
-            for event in events.iter().filter(|event| event.is_highlight || !is_muted) {
-                add(event.root, 1, u64::from(event.is_highlight));
+            let runs = events.chunk_by(|a, b| a.root == b.root && a.is_highlight == b.is_highlight);
+            for run in runs.filter(|run| run[0].is_highlight || !is_muted) {
+                let count = run.len() as u64;
+                add(run[0].root, count, count * u64::from(run[0].is_highlight));
             }
         } else {
             for native in room.unread(true)? {
@@ -154,7 +159,7 @@ impl<'a> Counter<'a> {
         let (key, end) = ((state.me(), room.id), Point::after(state.position.revision));
         let settings = self.settings.get_or_init(|| {
             // Rules that remember their changes keep their effect on earlier events.
-            let changes = (rules.valid_from().0 == 0).then(|| rules.changes().to_string());
+            let changes = (rules.valid_from().0 == 0).then_some(rules.hash);
             hash((changes, ignored.ids()))
         });
         let settings = hash((settings, state.position.epoch, own.joined, level));
@@ -167,6 +172,7 @@ impl<'a> Counter<'a> {
         };
         let start = sample.unwrap_or(start);
         let known = known.filter(|known| known.start <= start);
+        let is_followed = known.is_some();
         let (from, known) = known.map_or((start, Vec::new()), |known| (known.end.max(start), known.events));
         let mut search = Search {
             counter: self,
@@ -174,16 +180,32 @@ impl<'a> Counter<'a> {
             facts: RoomFacts::new(room_id, room.member_counts()?.0),
             start,
             marks: BTreeMap::new(),
-            events: Vec::new(),
+            has_moved_marks: false,
+            events: Vec::with_capacity(known.len()),
         };
         // Another request may have seen a later state.
-        for event in known.into_iter().filter(|event| event.point < end) {
-            if search.is_unread(event.point, event.root)? {
-                search.events.push(event);
+        for run in known.chunk_by(|a, b| a.root == b.root) {
+            if run.iter().any(|event| event.point >= start) {
+                let unread = search.mark(run[0].root)?.next().max(start)..end;
+                search
+                    .events
+                    .extend(run.iter().filter(|event| unread.contains(&event.point)));
             }
         }
-        if room.may_have_events_from(from) && !search.add_from(from)? {
-            return Ok(None);
+        if room.may_have_events_from(from) {
+            search.facts.usual = self.cache.lock().usual.get(&(key, settings)).cloned();
+            let since = search.facts.usual.as_ref().map(|usual| usual.since);
+            if !search.add_from(from)? {
+                return Ok(None);
+            }
+            // A first sync would fill the cache with quiet rooms.
+            if let Some(usual) = search
+                .facts
+                .usual
+                .take_if(|usual| is_followed && Some(usual.since) > since)
+            {
+                self.cache.put_usual(key, settings, usual);
+            }
         }
         if from <= end {
             let events = search.events.clone();
@@ -204,12 +226,6 @@ impl<'a> Counter<'a> {
     }
 }
 
-fn hash(value: impl Hash) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    value.hash(&mut hasher);
-    hasher.finish()
-}
-
 /// An unread event that notifies.
 #[derive(Clone, Copy)]
 struct Unread {
@@ -227,18 +243,18 @@ struct Search<'a> {
     start: Point,
     /// How far each thread is read.
     marks: BTreeMap<Option<Point>, Point>,
+    has_moved_marks: bool,
     events: Vec<Unread>,
 }
 
 impl Search<'_> {
-    fn is_unread(&mut self, point: Point, root: Option<Point>) -> Result<bool, Fatal> {
+    fn mark(&mut self, root: Option<Point>) -> Result<Point, Fatal> {
         let mark = match self.marks.get(&root) {
-            _ if point < self.start => return Ok(false),
-            Some(mark) => return Ok(point > *mark),
+            Some(mark) => return Ok(*mark),
             None => self.room.read_through(root)?,
         };
         self.marks.insert(root, mark);
-        Ok(point > mark)
+        Ok(mark)
     }
 
     /// Looks at the events from this point on. Returns false if that is too much work.
@@ -253,7 +269,10 @@ impl Search<'_> {
             let Some(end) = next.filter(|_| !self.counter.is_exhausted()) else {
                 break;
             };
-            let page = room.events(from..end, true, EVENTS_AT_ONCE, &|_| true)?;
+            let page = match room.take_latest_from(from)? {
+                Some(page) => page,
+                None => room.events(from..end, true, EVENTS_AT_ONCE, &|_| true)?,
+            };
             let mut events = page.events.into_iter().peekable();
             while let Some(event) = events.next() {
                 let has_raised_count = events
@@ -283,6 +302,7 @@ impl Search<'_> {
         }
         // A skipped or redacted redaction has an unknown target. That of a message also removes what refers to it.
         let is_unknown = next.is_some() || redacted.contains(&None);
+        self.events.reserve(known.len());
         for unread in known {
             let may_be_gone = match unread.point.seq() {
                 Some(_) => redacted.contains(&Some(unread.point)),
@@ -292,8 +312,10 @@ impl Search<'_> {
                 self.events.push(unread);
             }
         }
-        let marks = &self.marks;
-        self.events.retain(|event| marks.get(&event.root) < Some(&event.point));
+        if self.has_moved_marks {
+            let marks = &self.marks;
+            self.events.retain(|event| marks.get(&event.root) < Some(&event.point));
+        }
         self.events
             .sort_by_key(|event| std::cmp::Reverse((event.is_highlight, event.point)));
         self.events.dedup_by_key(|event| event.point);
@@ -304,11 +326,12 @@ impl Search<'_> {
     fn add(&mut self, event: &Event, has_raised_count: bool) -> Result<(), Fatal> {
         let (counter, point, root) = (self.counter, event.id.point, self.room.root_of(event)?);
         counter.user.add_work(1);
-        if counter.is_exhausted() || !self.is_unread(point, root)? {
+        if counter.is_exhausted() || point < self.start || point <= self.mark(root)? {
             return Ok(());
         }
         if self.room.is_read_by_sending(event, root)? {
             self.marks.insert(root, point);
+            self.has_moved_marks = true;
         } else if let Some(is_highlight) =
             counter
                 .user
@@ -343,6 +366,8 @@ struct Halves {
     newer: HashMap<(UserId, RoomId), Known>,
     older: HashMap<(UserId, RoomId), Known>,
     newer_size: usize,
+    /// The key includes [`Known::settings`].
+    usual: HashMap<((UserId, RoomId), u64), Usual>,
 }
 
 impl CountCache {
@@ -355,6 +380,14 @@ impl CountCache {
         halves.newer.get(&key).or_else(|| halves.older.get(&key)).cloned()
     }
 
+    fn put_usual(&self, key: (UserId, RoomId), settings: u64, usual: Usual) {
+        let mut halves = self.lock();
+        let full = (halves.usual.len() >= USUAL_DECISIONS_MAX).then(|| std::mem::take(&mut halves.usual));
+        halves.usual.insert((key, settings), usual);
+        drop(halves);
+        block_in_place_if(full.is_some(), || drop(full));
+    }
+
     fn put(&self, key: (UserId, RoomId), known: Known) {
         let size = |known: &Known| ROOM_OVERHEAD_EVENTS + known.events.len();
         let mut halves = self.lock();
@@ -362,8 +395,12 @@ impl CountCache {
         let replaced = halves.newer.insert(key, known);
         halves.newer_size -= replaced.as_ref().map_or(0, size);
         if halves.newer_size > CACHED_EVENTS_MAX {
-            halves.older = std::mem::take(&mut halves.newer);
+            let newer = std::mem::take(&mut halves.newer);
+            let oldest = std::mem::replace(&mut halves.older, newer);
             halves.newer_size = 0;
+            // A read of low priority must not hold the lock for long.
+            drop(halves);
+            drop(oldest);
         }
     }
 }

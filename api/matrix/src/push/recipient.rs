@@ -5,13 +5,15 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::sync::Arc;
 
+use quorate_service::admission::offload::block_in_place_if;
 use quorate_state_machine::matrix::kinds::{MEMBER, POWER_LEVELS};
 use quorate_state_machine::matrix::{Event, Membership, Point, RoomView, Snapshot};
 use quorate_state_machine::{Fatal, Revision, UserId};
 use serde_json::Value;
 
-use super::conditions::{Findings, Subject};
+use super::conditions::{COMPARISONS_MAX, Findings, Subject, TEXT_CHARS_MAX};
 use super::rules::{self, PushRules};
 use crate::events::{Ignored, content_of};
 
@@ -77,7 +79,7 @@ impl<'a> Recipient<'a> {
         has_raised_count: bool,
         facts: &mut RoomFacts,
     ) -> Result<Option<bool>, Fatal> {
-        let Some(is_highlight) = self.in_room(room, event, facts)?.map(rules::is_highlight) else {
+        let Some(is_highlight) = self.decide_as_usual(room, event, facts)? else {
             return Ok(None);
         };
         let mut unblocked = self.unblocked.borrow_mut();
@@ -88,6 +90,48 @@ impl<'a> Recipient<'a> {
             unblocked.insert(event.sender_number);
         }
         Ok(Some(is_highlight))
+    }
+
+    /// Returns whether the rules highlight an event, or `None` if they do not notify. Most messages are decided like the
+    /// one before, which needs neither the rules nor the room's state.
+    fn decide_as_usual(
+        &self,
+        room: &RoomView<'_>,
+        event: &Event,
+        facts: &mut RoomFacts,
+    ) -> Result<Option<bool>, Fatal> {
+        if event.sender_number == self.state.me() || self.ignored.has(&event.sender) {
+            return Ok(None);
+        }
+        let (point, valid_from) = (event.id.point, self.rules.valid_from());
+        if let Some(usual) = &facts.usual
+            && event.is_plain()
+            && usual.since <= point
+            && valid_from <= point.rev
+            && usual.rules == self.rules.hash
+            && room.has_only_messages_from(usual.since)
+        {
+            let (setting, mut comparisons) = ((valid_from, facts.members, room.level_wants(event)?), 0);
+            let holds = usual.case.covers(setting, event, &content_of(event), &mut comparisons);
+            self.add_work(comparisons / COMPARISONS_PER_EVENT);
+            if holds {
+                return Ok(usual.is_highlight);
+            }
+        }
+        let is_highlight = self.in_room(room, event, facts)?.map(rules::is_highlight);
+        if event.is_plain()
+            && facts.usual.as_ref().is_none_or(|usual| usual.since < point)
+            && let Some(last) = facts.decisions.first().filter(|last| last.case.findings.may_be_kept())
+        {
+            // All these decisions were made with the room's state at this event.
+            facts.usual = Some(Usual {
+                since: point,
+                rules: self.rules.hash,
+                case: Arc::clone(&last.case),
+                is_highlight: last.actions.as_ref().map(rules::is_highlight),
+            });
+        }
+        Ok(is_highlight)
     }
 
     fn in_room<'f>(
@@ -133,25 +177,23 @@ impl<'a> Recipient<'a> {
         };
         let (content, mut comparisons) = (content_of(event), 0);
         let setting = (rules.valid_from(), facts.members, level_wants);
-        let known = facts.decisions.iter().position(|it| {
-            it.setting == setting
-                && it.kind == event.kind
-                && it.state_key == event.state_key
-                && it.findings.hold_for(&event.sender, &content, &mut comparisons)
+        let is_long = rules.bytes * event.content.len().min(TEXT_CHARS_MAX) > 4 * COMPARISONS_MAX;
+        let known = block_in_place_if(is_long, || {
+            let mut cases = facts.decisions.iter().map(|it| &it.case);
+            cases.position(|case| case.covers(setting, event, &content, &mut comparisons))
         });
         if known.is_none() {
             let subject = Subject::new(&self.user_id, event, &content, facts);
-            let actions = rules.actions(&subject, level_wants).cloned();
+            let actions = block_in_place_if(is_long, || rules.actions(&subject, level_wants).cloned());
             comparisons += subject.comparisons();
-            let decision = Decision {
+            let case = Arc::new(Case {
                 setting,
                 kind: event.kind.clone(),
                 state_key: event.state_key.clone(),
                 findings: subject.into_findings(),
-                actions,
-            };
+            });
             facts.decisions.truncate(DECISIONS_MAX - 1);
-            facts.decisions.insert(0, decision);
+            facts.decisions.insert(0, Decision { case, actions });
         }
         self.add_work(rules.bytes / BYTES_PER_EVENT + comparisons / COMPARISONS_PER_EVENT);
         facts.decisions[known.unwrap_or(0)].actions.as_ref()
@@ -182,16 +224,42 @@ pub(crate) struct RoomFacts {
     plain_level: Option<Option<bool>>,
     /// The last decisions with these `levels` and this `member`, the newest first.
     decisions: Vec<Decision>,
+    pub(super) usual: Option<Usual>,
 }
 
 /// The actions for an event, and what they depend on.
 struct Decision {
-    /// Since when the rules held, the number of members, and what the user's level wanted.
-    setting: (Revision, u64, Option<bool>),
+    case: Arc<Case>,
+    actions: Option<Value>,
+}
+
+/// A decision that a user's next count in the room tries first. It holds until an event that is no message.
+#[derive(Clone)]
+pub(super) struct Usual {
+    pub(super) since: Point,
+    /// The hash of the user's rules.
+    rules: u64,
+    case: Arc<Case>,
+    is_highlight: Option<bool>,
+}
+
+/// Since when the rules held, the number of members, and what the user's level wanted.
+type Setting = (Revision, u64, Option<bool>);
+
+struct Case {
+    setting: Setting,
     kind: String,
     state_key: Option<String>,
     findings: Findings,
-    actions: Option<Value>,
+}
+
+impl Case {
+    fn covers(&self, setting: Setting, event: &Event, content: &Value, comparisons: &mut usize) -> bool {
+        self.setting == setting
+            && self.kind == event.kind
+            && self.state_key == event.state_key
+            && self.findings.hold_for(&event.sender, content, comparisons)
+    }
 }
 
 impl RoomFacts {

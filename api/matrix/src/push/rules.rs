@@ -1,5 +1,6 @@
 //! A user's push rules: the specification's default rules, with the user's changes.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::LazyLock;
 
 use quorate_state_machine::matrix::kinds::PUSH_RULES;
@@ -73,6 +74,12 @@ static DEFAULT_RULES: LazyLock<Value> = LazyLock::new(|| {
     })
 });
 
+pub(super) fn hash(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}
+
 fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
@@ -100,6 +107,8 @@ pub(crate) struct PushRules {
     changes: Value,
     /// The size of the user's changes.
     pub(super) bytes: usize,
+    /// A hash of them, as they are now.
+    pub(super) hash: u64,
 }
 
 impl PushRules {
@@ -110,11 +119,8 @@ impl PushRules {
         Ok(Self {
             changes: serde_json::from_str(&stored).unwrap_or_default(),
             bytes: stored.len(),
+            hash: hash(&stored),
         })
-    }
-
-    pub(super) fn changes(&self) -> &Value {
-        &self.changes
     }
 
     pub(super) fn valid_from(&self) -> Revision {

@@ -1,11 +1,11 @@
-//! Counts the rows that the first screen reads.
+//! Counts the rows that the first screen and the counts read.
 
 use std::cell::Cell;
 use std::sync::Arc;
 
 use quorate_state_machine::engine::view::Visitor;
 use quorate_state_machine::feeds::journal;
-use quorate_state_machine::matrix::{CreateMatrixRoom, EnableMatrix, ReadMatrix, RoomIndex};
+use quorate_state_machine::matrix::{CreateMatrixRoom, EnableMatrix, Event, Point, ReadMatrix, RoomIndex, SendEvent};
 use quorate_state_machine::{
     Caller, Command, Conditions, CreateUser, EntryMeta, Envelope, Memory, Overlay, Query, RaiseVersion, SpaceId,
     TypedQuery, VERSION_MAX, View, apply, query,
@@ -36,6 +36,23 @@ impl View for Store {
 }
 
 impl Store {
+    fn new() -> Self {
+        let mut store = Self::default();
+        store.apply(Caller::Root, RaiseVersion { to: VERSION_MAX });
+        store.apply(Caller::Root, EnableMatrix::new("localhost".to_owned()));
+        for name in ["ada", "bob"] {
+            let user = CreateUser {
+                user: name.to_owned(),
+                display_name: None,
+                email: None,
+                password_hash: None,
+                attributes: None,
+            };
+            store.apply(Caller::Root, user);
+        }
+        store
+    }
+
     fn apply(&mut self, caller: Caller, command: impl Into<Command>) {
         let envelope = Envelope {
             space: SpaceId::MAIN,
@@ -73,17 +90,7 @@ fn ada() -> Caller {
 }
 
 fn rows_of_first_screen(rooms: usize) -> usize {
-    let (mut store, index) = (Store::default(), Arc::new(RoomIndex::new(INDEXED_ROOMS_MIN)));
-    let user = CreateUser {
-        user: "ada".to_owned(),
-        display_name: None,
-        email: None,
-        password_hash: None,
-        attributes: None,
-    };
-    store.apply(Caller::Root, RaiseVersion { to: VERSION_MAX });
-    store.apply(Caller::Root, EnableMatrix::new("localhost".to_owned()));
-    store.apply(Caller::Root, user);
+    let (mut store, index) = (Store::new(), Arc::new(RoomIndex::new(INDEXED_ROOMS_MIN)));
     (1..rooms).for_each(|_| store.create_room());
     while !store.ask(Caller::Root, ReadMatrix::new(true, |state| index.update(state))) {}
     // The index has not seen this room.
@@ -132,4 +139,44 @@ fn rows_of_first_screen(rooms: usize) -> usize {
 #[test]
 fn the_first_screen_reads_the_same_rows_for_any_number_of_rooms() {
     assert_eq!(rows_of_first_screen(50), rows_of_first_screen(2100));
+}
+
+#[test]
+fn a_count_reuses_the_timeline_and_the_last_decision_only_while_they_hold() {
+    let (mut store, cache, bob) = (Store::new(), CountCache::default(), Caller::User("bob".to_owned()));
+    store.create_room();
+    let room = store.ask(ada(), ReadMatrix::new(true, |state| Ok(state.joined_rooms()?)))[0];
+    let member = |content: serde_json::Value| SendEvent::state(room, "m.room.member", "@bob:localhost", &content);
+    store.apply(ada(), member(json!({ "membership": "invite" })));
+    store.apply(bob.clone(), member(json!({ "membership": "join" })));
+    // Returns Bob's counts after these messages, and the rows that his sync has read.
+    let sync_after = |store: &mut Store, texts: &[&str]| {
+        let since = store.ask(ada(), ReadMatrix::new(false, |state| Ok(state.position.revision)));
+        for text in texts {
+            let content = json!({ "msgtype": "m.text", "body": text });
+            store.apply(ada(), SendEvent::new(room, "m.room.message", &content));
+        }
+        let question = ReadMatrix::new(false, |state| {
+            let (view, is_wanted) = (state.room(room)?, |event: &Event| !event.content.contains("filtered"));
+            view.latest_events(Point::after(since)..Point::END, 10, &is_wanted)?;
+            let count = Counter::new(state, &cache, false)?.total(&view, "!room")?;
+            Ok((count.notifications, count.highlights))
+        });
+        store.rows_read.set(0);
+        (store.ask(bob.clone(), question), store.rows_read.get())
+    };
+    sync_after(&mut store, &["tea"; 8]);
+    let [by_rules, as_usual, read_again] = ["tea", "tea", "filtered"].map(|text| sync_after(&mut store, &[text]).1);
+    assert!(
+        as_usual < by_rules.min(read_again),
+        "{as_usual} {by_rules} {read_again}"
+    );
+    assert_eq!(sync_after(&mut store, &["filtered", "tea"]).0, (13, 0));
+    assert_eq!(sync_after(&mut store, &["tea, bob?", "filtered"]).0, (15, 1));
+    assert_eq!(sync_after(&mut store, &["tea"]).0, (16, 1));
+    store.apply(
+        bob.clone(),
+        member(json!({ "membership": "join", "displayname": "Tea" })),
+    );
+    assert_eq!(sync_after(&mut store, &["tea"]).0, (17, 2));
 }

@@ -21,6 +21,8 @@ use crate::matrix::timeline::related_key;
 const SKIPPED_MAX: usize = 1000;
 /// The maximum number of rows of each kind that are read at once.
 const ROWS_AT_ONCE_MAX: usize = 64;
+/// The most new messages that are kept for the count. With more, it reads them again.
+const KEPT_MESSAGES_MAX: usize = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -132,7 +134,30 @@ impl RoomView<'_> {
         let mut page = self.events(last.clone(), true, limit, is_wanted)?;
         let has_earlier = range.start.max(self.visible.start) < last.start;
         page.next = page.next.or(has_earlier.then_some(last.start));
+        if page.next.is_none() && page.events.len() <= KEPT_MESSAGES_MAX && self.has_only_messages_from(range.start) {
+            self.latest.set(page.events.clone());
+        }
         Ok(page)
+    }
+
+    /// Returns whether all events since the point's revision are messages. If so, no state has changed or was redacted.
+    #[doc(hidden)]
+    pub fn has_only_messages_from(&self, point: Point) -> bool {
+        self.row.event_rev.max(self.row.state_rev) < point.rev
+    }
+
+    /// Returns the events from this point on, the newest first, if [`Self::latest_events`] has just read them all.
+    /// The further parts of a message may be missing.
+    #[doc(hidden)]
+    pub fn take_latest_from(&self, from: Point) -> Result<Option<EventPage>, Fatal> {
+        let mut events = self.latest.take();
+        events.retain(|event| event.id.point >= from);
+        let mut pairs = events.iter().zip((0..=self.tail.last_seq.0).rev());
+        let is_whole = !events.is_empty()
+            && self.has_only_messages_from(from)
+            && pairs.all(|(event, seq)| event.id.point == Point::of_message(event.id.point.rev, Seq(seq), 0))
+            && self.message_before_last(events.len() as u64)? < Some(from);
+        Ok(is_whole.then_some(EventPage { events, next: None }))
     }
 
     /// Returns the first `limit` events in the range that `is_wanted` accepts, from its end if `backwards`.

@@ -97,6 +97,16 @@ impl RoomView<'_> {
     /// Returns the point up to which the caller has read the thread with this root, or else the events outside threads.
     #[doc(hidden)]
     pub fn read_through(&self, root: Option<Point>) -> Result<Point, Fatal> {
+        match (root, self.main_read.get()) {
+            (None, Some(known)) => Ok(known),
+            (None, None) => self
+                .find_read_mark(None)
+                .inspect(|mark| self.main_read.set(Some(*mark))),
+            (Some(_), _) => self.find_read_mark(root),
+        }
+    }
+
+    fn find_read_mark(&self, root: Option<Point>) -> Result<Point, Fatal> {
         let (room, user, own) = (self.id, self.snapshot.who.id, self.own_receipts()?);
         let name = root.map_or_else(|| MAIN.to_owned(), |root| EventId::new(room, root).to_string());
         let in_thread = last_of(&own, Some(name.as_str()));

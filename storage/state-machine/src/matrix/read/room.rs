@@ -47,6 +47,10 @@ pub struct RoomView<'a> {
     pub(super) checked_replies: Cell<usize>,
     /// Whether each list of referrers has entries, once that has been read.
     pub(super) has_referrers: [Cell<Option<bool>>; List::Others as usize + 1],
+    /// The few new messages that a sync has just read, the newest first. Its count needs them again.
+    pub(super) latest: Cell<Vec<Event>>,
+    /// How far the caller has read the events outside threads, once that is known.
+    pub(super) main_read: Cell<Option<Point>>,
 }
 
 /// The caller's relation to a room. The deletion of a room counts as a leave.
@@ -227,6 +231,8 @@ impl<'a> RoomView<'a> {
             memberships: RefCell::default(),
             checked_replies: Cell::default(),
             has_referrers: Default::default(),
+            latest: Cell::default(),
+            main_read: Cell::default(),
         })
     }
 
