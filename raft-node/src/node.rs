@@ -5,7 +5,7 @@
 //! requested level requires, and then reads one snapshot of the local state.
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -48,6 +48,7 @@ use crate::cluster::admin::unexpected;
 use crate::cluster::builds::Builds;
 use crate::cluster::failover::Failover;
 use crate::cluster::leadership::contact::LeaderContact;
+use crate::cluster::leadership::preference::Preferred;
 use crate::cluster::own_auth::OwnAuth;
 use crate::cluster::reconfiguration::progress::Changes;
 use crate::cluster::reports::Reports;
@@ -121,6 +122,10 @@ pub struct NodeCore<S: StateStore> {
     pub proposer: Proposer,
     pub(crate) forwarded: ForwardedWrites,
     pub reads: ReadIndex,
+    /// The highest commit index that a round of reads has passed to the Raft core.
+    pub(crate) commit_from_reads: AtomicU64,
+    /// The lock is held only briefly, never across an await.
+    pub(crate) preferred: std::sync::Mutex<Preferred>,
     pub contact: LeaderContact,
     pub round_trips: RoundTrips,
     pub failover: Failover,
@@ -419,14 +424,10 @@ impl<S: StateStore> NodeCore<S> {
     pub async fn read_index_round(&self, within: Duration) -> Result<LogId, String> {
         match self.leader_hint() {
             None => Err("no leader is known".to_owned()),
-            Some(leader) if leader == self.book.id => self.local_read_index().await,
+            Some(leader) if leader == self.book.id => self.read_index_as_leader().await,
             Some(leader) => tokio::select! {
                 biased;
-                reply = self.pool.call(leader, Purpose::Control, Request::ReadIndex, within) => match reply {
-                    Ok(Reply::ReadIndex(answer)) => answer,
-                    Ok(other) => Err(format!("unexpected reply {other:?}")),
-                    Err(error) => Err(error.to_string()),
-                },
+                answer = self.read_index_from(leader, within) => answer,
                 _ = self.leader_replaced(leader) => Err(format!("leader {leader} was replaced before it replied")),
             },
         }
@@ -676,6 +677,10 @@ impl<S: StateStore> Replica for NodeCore<S> {
 
     fn node_build(&self, id: u64) -> Option<quorate_client::wire::Build> {
         self.builds.of(id)
+    }
+
+    fn is_preferred_leader(&self, id: u64) -> bool {
+        self.preferred().contains(id)
     }
 
     fn node_version_max(&self, id: u64) -> Option<u32> {

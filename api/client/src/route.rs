@@ -279,6 +279,7 @@ mod tests {
                 lag: 0,
                 problem: None,
                 replica: false,
+                preferred: false,
                 build_version: None,
                 build_commit: None,
                 version_max: None,

@@ -114,6 +114,12 @@ pub trait Replica: Send + Sync + 'static {
         None
     }
 
+    /// Returns whether the operator wants this member to lead. The default is false.
+    #[doc(hidden)]
+    fn is_preferred_leader(&self, _id: u64) -> bool {
+        false
+    }
+
     /// Returns why this node must not serve clients now. By default it may.
     #[doc(hidden)]
     fn may_serve(&self) -> Result<(), String> {

@@ -20,5 +20,6 @@ mod world;
 
 pub use outcome::{Counts, Outcome};
 pub use world::panics::{run_with_panic_at_leader, run_with_panics};
+pub use world::regions::Regions;
 pub use world::wrong_value::WrongValue;
 pub use world::{Settings, run};

@@ -21,6 +21,7 @@ use rand_chacha::ChaCha8Rng;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
+use crate::clients::probes::Probe;
 use crate::clients::{self, CLIENTS, ClientState};
 use crate::disk::{Disk, DiskSpeed, Identity, snapshot_dir, sync_loop};
 use crate::transport::{Connections, SimulatedListener, SimulatedTcp};
@@ -46,6 +47,10 @@ const ELECTION_MAX_MS: u64 = 1000;
 pub(crate) enum AdminRequest {
     Snapshot,
     Transfer,
+    TransferTo {
+        id: u64,
+    },
+    Probe(Probe),
     Verify,
     Add {
         id: u64,
@@ -295,6 +300,8 @@ async fn execute(stage: Arc<ClientState>, core: Core, order: AdminRequest) {
     let done = match order {
         AdminRequest::Snapshot => core.take_snapshot().await,
         AdminRequest::Transfer => core.transfer(None, deadline).await.map(|_| ()),
+        AdminRequest::TransferTo { id } => core.transfer(Some(id), deadline).await.map(drop),
+        AdminRequest::Probe(probe) => return probe.run(&stage, &core).await,
         AdminRequest::Verify => Replica::verify(&*core, deadline).await.map(drop),
         AdminRequest::Add { id, replaces } => core.add_node(new_node(id, replaces), deadline).await.map(drop),
         AdminRequest::AddReplica { id } => core.add_read_replica(new_node(id, None), deadline).await.map(drop),

@@ -1,6 +1,7 @@
 //! Drives a simulated cluster: starts it, injects faults, heals it and checks the result.
 
 pub(crate) mod panics;
+pub(crate) mod regions;
 mod rollback;
 pub(crate) mod wrong_value;
 
@@ -511,6 +512,8 @@ impl World {
                 AdminRequest::Snapshot
                 | AdminRequest::Transfer
                 | AdminRequest::Verify
+                | AdminRequest::TransferTo { .. }
+                | AdminRequest::Probe(_)
                 | AdminRequest::Panic { .. }
                 | AdminRequest::Skip { .. } => true,
             };

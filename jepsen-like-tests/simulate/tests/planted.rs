@@ -1,7 +1,7 @@
 //! Checks that each deliberately planted bug is found by the expected checker within a given number of seeds. Needs the
 //! feature `testing`. The bugs are described in `quorate_state_machine::planted`.
 
-use quorate_simulate::{Settings, WrongValue, run, run_with_panic_at_leader, run_with_panics};
+use quorate_simulate::{Regions, Settings, WrongValue, run, run_with_panic_at_leader, run_with_panics};
 use quorate_state_machine::planted::{Bug, Check, plant};
 
 const SETTINGS: Settings = Settings {
@@ -115,4 +115,48 @@ fn a_failure_that_is_not_compared() {
         .violation
         .expect("the bug is found");
     assert!(what.contains("Internal") || what.contains("has skipped"), "{what}");
+}
+
+/// Asserts that the scenario has a stale read if `check` is off.
+fn keeps_reads_fresh(check: Check, case: Regions) {
+    check.switch_off();
+    let (checker, what) = (1..=3)
+        .find_map(|seed| case.run(seed).violation)
+        .expect("the bug is found");
+    assert!(what.contains("a stale read"), "{checker}: {what}");
+}
+
+#[test]
+fn a_read_that_joins_a_round_in_flight() {
+    keeps_reads_fresh(Check::RoundAfterRead, Regions::Steady);
+}
+
+#[test]
+fn a_read_confirmed_by_a_follower_of_another_leader() {
+    keeps_reads_fresh(Check::FollowerVote, Regions::LeaderCutOff);
+}
+
+#[test]
+fn a_read_confirmed_by_a_leader_that_has_voted_for_another() {
+    keeps_reads_fresh(Check::LeaderVote, Regions::UnseenTransfer);
+}
+
+#[test]
+fn a_read_before_the_leader_has_committed() {
+    keeps_reads_fresh(Check::CommitInTerm, Regions::LeaderCutOff);
+}
+
+#[test]
+fn a_read_confirmed_by_two_of_five() {
+    keeps_reads_fresh(Check::ReadMajority, Regions::TwoOfFive);
+}
+
+#[test]
+fn a_read_confirmed_by_a_replica() {
+    keeps_reads_fresh(Check::ReadMajority, Regions::WithReplica);
+}
+
+#[test]
+fn a_read_confirmed_by_one_half_of_a_joint_membership() {
+    keeps_reads_fresh(Check::BothHalves, Regions::WithNewVoter);
 }

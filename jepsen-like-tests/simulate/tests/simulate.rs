@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use quorate_simulate::{Counts, Outcome, Settings, WrongValue, run};
+use quorate_simulate::{Counts, Outcome, Regions, Settings, WrongValue, run};
 use quorate_torture::is_long_run;
 
 #[test]
@@ -35,6 +35,16 @@ fn the_first_seeds_find_nothing() {
 fn a_wrong_value_is_noticed_and_reaches_no_other_node() {
     for seed in 1..=if is_long_run() { 10 } else { 1 } {
         for case in WrongValue::ALL {
+            assert_eq!(case.run(seed).violation, None, "{case:?}, seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn distant_nodes_answer_in_one_round_trip_and_no_read_is_stale() {
+    let (seeds, cases) = if is_long_run() { (5, Regions::ALL.len()) } else { (1, 3) };
+    for seed in 1..=seeds {
+        for case in Regions::ALL.into_iter().take(cases) {
             assert_eq!(case.run(seed).violation, None, "{case:?}, seed {seed}");
         }
     }

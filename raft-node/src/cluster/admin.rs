@@ -158,7 +158,11 @@ impl<S: StateStore> NodeCore<S> {
             }
             AdminRequest::Promote { id, replaces } => self.promote_as_leader(id, replaces).await.map(AdminReply::Begun),
             AdminRequest::RemoveNode { id } => self.remove_node_as_leader(id).await,
-            AdminRequest::Transfer { to } => self.transfer_as_leader(to).await.map(AdminReply::Transferred),
+            AdminRequest::Transfer { to } => {
+                // A preference that is loaded later would count as newer than this transfer.
+                self.load_preference();
+                self.transfer_as_leader(to).await.map(AdminReply::Transferred)
+            }
             AdminRequest::Verify => self.verify_as_leader(None, deadline).await.map(AdminReply::Verified),
             AdminRequest::VerifySince { index } => self
                 .verify_as_leader(Some(index), deadline)

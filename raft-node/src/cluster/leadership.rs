@@ -1,6 +1,9 @@
 //! Tracks which node leads and whether it is alive, and hands leadership over.
 
+mod confirmation;
 pub(crate) mod contact;
+#[doc(hidden)]
+pub mod preference;
 
 use std::time::Duration;
 
@@ -113,8 +116,14 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Hands leadership to the voter `to`, and waits until that voter leads. With `None`, it picks the responsive voter
-    /// with the longest log.
+    /// with the longest log. The new leader stays for a while, even if other nodes are preferred.
     pub(crate) async fn transfer_as_leader(&self, to: Option<u64>) -> Result<u64, AdminRefusal> {
+        let leader = self.transfer_leadership(to).await?;
+        self.preferred().handed_over = Some((leader, Instant::now()));
+        Ok(leader)
+    }
+
+    async fn transfer_leadership(&self, to: Option<u64>) -> Result<u64, AdminRefusal> {
         if !self.leads() {
             return Err(AdminRefusal::NotLeader);
         }
@@ -183,7 +192,8 @@ impl<S: StateStore> NodeCore<S> {
         })
     }
 
-    /// Returns the best next leader. It prefers voters that answered recently, then a disk with room, then the longest log.
+    /// Returns the best next leader. It prefers voters that answered recently, then a disk with room, then the
+    /// operator's choice, then the longest log.
     fn best_successor(&self) -> Option<u64> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -206,6 +216,7 @@ impl<S: StateStore> NodeCore<S> {
                 (
                     heard(id),
                     is_close && !self.disk.is_voter_low(**id),
+                    is_close && self.preferred().contains(**id),
                     index,
                     std::cmp::Reverse(**id),
                 )

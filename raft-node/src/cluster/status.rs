@@ -130,6 +130,7 @@ impl<S: StateStore> NodeCore<S> {
         let health = self.poll_health(members.keys().copied().collect(), within);
         let (answers, ..) = tokio::join!(self.poll_members_within(within), reports, builds, health);
         self.builds.note_versions(&answers);
+        self.load_preference();
         let leader = self.live_leader();
         let of_leader = answers.values().flatten().find(|answer| Some(answer.id) == leader);
         let changes = of_leader.map(|answer| answer.changes.clone()).unwrap_or_default();

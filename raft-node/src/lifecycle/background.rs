@@ -10,6 +10,7 @@ use quorate_storage::state::StateStore;
 use crate::backup::checkpoints::release_expired_backups;
 use crate::cluster::address_change::log_unreachable_peers;
 use crate::cluster::failover::{keep_connections_open, watch_leader};
+use crate::cluster::leadership::preference::follow_preference;
 use crate::cluster::reconfiguration::drive_membership_changes;
 use crate::cluster::reports::collect_reports_regularly;
 use crate::cluster::verify::verify_periodically;
@@ -99,6 +100,7 @@ impl<L: LogStore, S: StateStore> BackgroundTasks<L, S> {
         );
         core.spawn("resolving failed commands", resolve_stalls(node()));
         core.spawn("polling the members", poll_members_while_leading(node()));
+        core.spawn("following the preferred leaders", follow_preference(node()));
         core.spawn("cleaning up expired items", sweep_expired(node()));
         core.spawn(
             "keeping the journal bounded",

@@ -219,6 +219,8 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             proposer,
             forwarded: Default::default(),
             reads,
+            commit_from_reads: Default::default(),
+            preferred: Default::default(),
             contact: LeaderContact::new(config.election_timeout_max_ms),
             round_trips,
             failover: Failover::new(metrics.elections.clone()).with_timers_of(config),

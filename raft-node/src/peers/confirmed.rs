@@ -99,6 +99,11 @@ impl Confirmations {
         *known = progress.max(*known);
     }
 
+    /// Returns the vote in this node's log.
+    pub(crate) fn own_vote(&self) -> Option<Vote> {
+        self.own.get().and_then(|own| own().0.vote)
+    }
+
     pub(crate) fn progress_of(&self, store: u128) -> Progress {
         self.by_store().get(&store).copied().unwrap_or_default()
     }

@@ -36,8 +36,9 @@ pub use crate::released::frame_names::*;
 ///   `Refused` and `LeaderChanges`.
 /// - Version 5 adds `Build`.
 /// - Version 6 adds `Integrity`, `SnapshotOffer`, `SnapshotOrigin`, `Backups`, `HasAccounts` and `Https`.
+/// - Version 7 adds `ReadIndexWithVote`, `StoredVote` and `Fitness`.
 pub const PROTOCOL_MIN: u32 = 2;
-pub const PROTOCOL_MAX: u32 = 6;
+pub const PROTOCOL_MAX: u32 = 7;
 /// The first protocol version in which a peer takes part in a failover.
 pub const PROTOCOL_FAILOVER: u32 = 3;
 /// The first protocol version in which a peer answers `Report` requests, and checks that it still has the data that it
@@ -47,6 +48,8 @@ pub const PROTOCOL_REPORTS: u32 = 4;
 pub(crate) const PROTOCOL_BUILDS: u32 = 5;
 /// The first protocol version in which a peer answers `Integrity` requests and resumes snapshots.
 pub(crate) const PROTOCOL_INTEGRITY: u32 = 6;
+/// The first protocol version in which a peer confirms reads by its vote, and says whether it is fit to lead.
+pub(crate) const PROTOCOL_REGIONS: u32 = 7;
 
 const VERSION: u8 = 1;
 
@@ -185,6 +188,20 @@ pub enum Request {
     HasAccounts,
     #[doc(hidden)]
     Https(HttpsRequest),
+    /// Like `ReadIndex`, with the vote that the sender had after its reads arrived. The reply may be `Committed`.
+    #[doc(hidden)]
+    ReadIndexWithVote {
+        vote: Option<Vote>,
+        applied: Option<LogId>,
+    },
+    /// Asks for the vote in the peer's log, to confirm reads.
+    #[doc(hidden)]
+    StoredVote,
+    /// Asks whether the peer could lead. For that it must have applied this entry.
+    #[doc(hidden)]
+    Fitness {
+        applied_min: u64,
+    },
 }
 
 #[derive(Debug, Encode, Decode)]
@@ -245,6 +262,21 @@ pub enum Reply {
     HasAccounts(bool),
     #[doc(hidden)]
     Https(Option<Bundle>),
+    /// The entry that reads must wait for, and an append without entries that announces its commit.
+    #[doc(hidden)]
+    Committed {
+        entry: LogId,
+        notice: Append,
+    },
+    #[doc(hidden)]
+    StoredVote(Option<Vote>),
+    #[doc(hidden)]
+    Fitness {
+        /// The id of the node's process, if it could lead.
+        fit_run: Option<u128>,
+        /// The node to which it has recently handed over, and which should go on leading.
+        successor: Option<u64>,
+    },
 }
 
 /// What a node regularly tells the other members about itself.

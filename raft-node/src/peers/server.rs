@@ -131,7 +131,7 @@ async fn serve_connection<S: StateStore>(
             serve_while_allowed(peer, Box::pin(serve_snapshots(wire, core.clone(), peer)), unwelcome).await
         }
         Purpose::Control | Purpose::Forward | Purpose::Bootstrap | Purpose::News | Purpose::Files => {
-            serve_while_allowed(peer, serve_requests(wire, core.clone(), is_proven), unwelcome).await;
+            serve_while_allowed(peer, serve_requests(wire, core.clone(), peer, is_proven), unwelcome).await;
         }
     }
 }
@@ -202,7 +202,7 @@ pub(super) async fn next_request(
 
 /// Serves requests concurrently, and sends each reply as soon as it is ready. Only a peer that `is_proven` by a
 /// certificate gets a private key.
-async fn serve_requests<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>, is_proven: bool) {
+async fn serve_requests<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>, peer: u64, is_proven: bool) {
     let (sink, mut stream) = wire.split();
     let replies = spawn_writer(sink);
     let in_progress = Arc::new(Semaphore::new(REQUESTS_MAX));
@@ -214,7 +214,7 @@ async fn serve_requests<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>, is_pr
         tokio::spawn(async move {
             let body = match frame.body {
                 Request::Https(_) if !is_proven => Reply::Https(None),
-                request => handle_request(&core, request).await,
+                request => handle_request(&core, peer, request).await,
             };
             // Sending fails only if the peer has disconnected.
             let _ = replies.send(encode_frame(&Frame { id: frame.id, body })).await;
@@ -250,7 +250,7 @@ async fn answer_vote<S: StateStore>(core: &NodeCore<S>, ask: WireVoteRequest, re
     }
 }
 
-async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
+async fn handle_request<S: StateStore>(core: &NodeCore<S>, peer: u64, request: Request) -> Reply {
     if let Err(refusal) = admit(&core.pool, &request).await {
         return Reply::Stopped(refusal.to_string());
     }
@@ -296,6 +296,9 @@ async fn handle_request<S: StateStore>(core: &NodeCore<S>, request: Request) -> 
             }
         }
         Request::ReadIndex => Reply::ReadIndex(core.local_read_index().await),
+        Request::ReadIndexWithVote { vote, applied } => core.answer_reader(peer, vote, applied).await,
+        Request::StoredVote => Reply::StoredVote(core.vote_for_reads()),
+        Request::Fitness { applied_min } => core.fitness(applied_min),
         Request::Forward { command, timeout_ms } => {
             let outcome = core.propose_forwarded(command.0, timeout_ms).await;
             Reply::Forward(outcome.map(|mut outcome| {

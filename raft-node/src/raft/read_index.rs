@@ -1,16 +1,20 @@
 //! Linearizable reads: finds the entry that this node must have applied before it may answer a read.
 //!
-//! The leader confirms that it still leads with a round of heartbeats that begins after the read arrived (Raft
-//! dissertation, section 6.4). One round serves all reads that arrived before it began. A read that arrives later waits
-//! for the next round.
+//! The leader confirms that it still leads in a round that begins after the read arrived (Raft dissertation, section
+//! 6.4). One round serves all reads that arrived before it began. A read that arrives later waits for the next round.
+//! Slow rounds overlap, so that this wait is short between distant nodes too.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::StreamExt;
 use futures::future::BoxFuture;
+use futures::stream::FuturesUnordered;
+use quorate_state_machine::planted::Check;
 use quorate_storage::FatalHook;
 use quorate_storage::log::LogId;
 use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, sleep_until};
 
 use crate::raft::batching::Batching;
 use crate::tasks::spawn_critical;
@@ -18,8 +22,11 @@ use crate::tasks::spawn_critical;
 /// The maximum number of reads that wait for the next round. Beyond it, reads are refused with 429. It exceeds the
 /// default limits of reads, streams and WebSockets together, so that starting streams leave space for other reads.
 const QUEUE_READS_MAX: usize = 1 << 16;
+/// The next round begins when no other is in flight, or this long after the last one began. So rounds on a fast network
+/// do not overlap. No round begins while those in flight serve `QUEUE_READS_MAX` reads.
+const OVERLAP_AFTER: Duration = Duration::from_millis(2);
 
-/// The shortest time-out for one round of heartbeats that confirms the leader. When a round fails, the reads that
+/// The shortest time-out for one round that confirms the leader. When a round fails, the reads that
 /// waited for it retry until their own deadlines.
 pub const ROUND_TIMEOUT: Duration = Duration::from_millis(1000);
 /// The network round trips that a round may need: a follower asks the leader, the leader asks a majority, and each may
@@ -40,8 +47,9 @@ pub enum ReadIndexError {
 }
 
 type Answer = Result<LogId, ReadIndexError>;
+type Readers = Vec<oneshot::Sender<Answer>>;
 
-/// Runs one round of heartbeats that confirms the leader, and returns the log id that reads must wait for. It uses the
+/// Runs one round that confirms the leader, and returns the log id that reads must wait for. It uses the
 /// local Raft core if this node leads, and otherwise calls the leader.
 pub type Round = Arc<dyn Fn() -> BoxFuture<'static, Result<LogId, String>> + Send + Sync>;
 
@@ -73,9 +81,32 @@ impl ReadIndex {
 }
 
 async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round: Round, timeout: Duration) {
-    let mut readers = Vec::new();
-    while let Some(first) = waiting.recv().await {
-        readers.push(first);
+    let mut readers = Readers::new();
+    let mut rounds = FuturesUnordered::<BoxFuture<'static, (Readers, Answer)>>::new();
+    let (mut reads_in_flight, mut overlap_at) = (0_usize, Instant::now());
+    loop {
+        tokio::select! {
+            biased;
+            Some((mut served, answer)) = rounds.next() => {
+                reads_in_flight -= served.len();
+                if Check::RoundAfterRead.is_off() {
+                    served.append(&mut readers);
+                }
+                for reader in served {
+                    // Sending fails if the reader has stopped waiting.
+                    let _ = reader.send(answer.clone());
+                }
+            }
+            first = waiting.recv(), if readers.is_empty() => match first {
+                Some(first) => readers.push(first),
+                None => return,
+            },
+            () = sleep_until(overlap_at), if !readers.is_empty() && reads_in_flight < QUEUE_READS_MAX => {}
+        }
+        let is_due = reads_in_flight == 0 || (reads_in_flight < QUEUE_READS_MAX && Instant::now() >= overlap_at);
+        if readers.is_empty() || !is_due {
+            continue;
+        }
         let mut batching = Batching::default();
         loop {
             tokio::task::yield_now().await;
@@ -83,22 +114,18 @@ async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round:
                 break;
             }
         }
-        // Collect all waiting reads before the round of heartbeats begins. A round is valid only for reads that arrived
-        // before it.
+        // Collect all waiting reads before the round begins. A round is valid only for reads that arrived before it.
         readers.extend(std::iter::from_fn(|| waiting.try_recv().ok()).take(QUEUE_READS_MAX));
-        let answer = match tokio::time::timeout(timeout, round()).await {
-            Ok(Ok(log_id)) => Ok(log_id),
-            Ok(Err(reason)) => Err(ReadIndexError::NotConfirmed(reason)),
-            Err(_) => Err(ReadIndexError::NotConfirmed(
-                "no majority confirmed the leader in time: check that most nodes are running and can reach each \
-                 other"
-                    .to_owned(),
-            )),
-        };
-        for reader in readers.drain(..) {
-            // Sending fails if the reader has stopped waiting.
-            let _ = reader.send(answer.clone());
-        }
+        reads_in_flight += readers.len();
+        overlap_at = Instant::now() + OVERLAP_AFTER;
+        let (served, confirmed) = (std::mem::take(&mut readers), round());
+        rounds.push(Box::pin(async move {
+            let late = "no majority confirmed the leader in time: check that most nodes are running and can reach each \
+                        other";
+            let answer = tokio::time::timeout(timeout, confirmed).await;
+            let answer = answer.unwrap_or_else(|_| Err(late.to_owned()));
+            (served, answer.map_err(ReadIndexError::NotConfirmed))
+        }));
     }
 }
 
@@ -145,7 +172,7 @@ mod tests {
     }
 
     /// A read that arrives while a round is in flight must not be answered by that round.
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn a_read_joins_only_a_round_that_was_not_sent() {
         let rounds = Arc::new(AtomicU64::new(0));
         let gate = Arc::new(Semaphore::new(0));
@@ -179,9 +206,9 @@ mod tests {
                 })
             })
             .collect();
-        while reads.queue.capacity() > QUEUE_READS_MAX - 3 {
-            tokio::task::yield_now().await;
-        }
+        let began = Instant::now();
+        assert_eq!(started.recv().await, Some(2));
+        assert_eq!(began.elapsed(), OVERLAP_AFTER, "only a slow round is overlapped");
         gate.add_permits(2);
         assert_eq!(first.await.unwrap(), Ok(log_id(1)));
         for read in late {

@@ -91,7 +91,7 @@ fn show(cluster: &Cluster, output: &Output) -> Result<(), Failure> {
     nodes::table(cluster, &cluster.nodes, output)?;
     let people = output.format() == Format::Table;
     if people {
-        output.value(&(), || problems(cluster) + &changes(cluster))?;
+        output.value(&(), || preferred(cluster) + &problems(cluster) + &changes(cluster))?;
     }
     let Some(leader) = cluster.leader else {
         return Err(Failure::no_leader("the cluster has no leader now".into()));
@@ -122,6 +122,16 @@ fn show(cluster: &Cluster, output: &Output) -> Result<(), Failure> {
         })?;
     }
     Ok(())
+}
+
+/// Returns a line with the nodes that should lead, if there are any.
+fn preferred(cluster: &Cluster) -> String {
+    let nodes = cluster.nodes.iter().filter(|node| node.preferred);
+    let names: Vec<String> = nodes.map(|node| format!("node {}", node.id)).collect();
+    match names.is_empty() {
+        true => String::new(),
+        false => format!("\npreferred as leader: {}", names.join(", ")),
+    }
 }
 
 /// Returns one line for each node that has a problem.

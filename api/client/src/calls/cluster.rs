@@ -52,6 +52,9 @@ pub struct ClusterNode {
     /// Whether the node is a read replica: a learner that serves every request and never votes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replica: bool,
+    /// Whether the node is one of those that should lead, as set by `quorate node prefer`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub preferred: bool,
     /// The version of the node's program. Absent if the node is unreachable or older than version 0.2.0.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub build_version: Option<String>,

@@ -196,6 +196,7 @@ fn cluster_node(replica: &dyn Replica, node: ClusterNode) -> wire::ClusterNode {
         lag: node.lag,
         problem: replica.node_problem(node.id),
         replica: replica.is_read_replica(node.id),
+        preferred: replica.is_preferred_leader(node.id),
         build_version,
         build_commit,
         version_max: replica.node_version_max(node.id),

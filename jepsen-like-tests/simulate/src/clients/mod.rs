@@ -2,6 +2,7 @@
 //! operations in the format that the checkers of `quorate_torture` read.
 
 mod locks;
+pub(crate) mod probes;
 mod rooms;
 mod stage;
 mod streams;

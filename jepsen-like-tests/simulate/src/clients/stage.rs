@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use quorate_torture::history::{Entry, History, Kind, Process};
 
+use super::probes::Probe;
 use super::rooms::{AcknowledgedSend, PendingSend};
 use crate::node::lock;
 
@@ -23,6 +25,8 @@ pub(crate) struct ClientState {
     pub(super) streamed_seqs: Mutex<Vec<u64>>,
     /// For each lock, the largest token that its guarded resource has seen, and the number of writes it has accepted.
     pub(super) fences: Mutex<BTreeMap<&'static str, (u64, u64)>>,
+    /// The probes that have succeeded, each with its node and duration.
+    pub(crate) probes: Mutex<Vec<(Probe, u64, Duration)>>,
     violations: Mutex<Vec<String>>,
 }
 
@@ -38,6 +42,7 @@ impl ClientState {
             acknowledged: Mutex::default(),
             streamed_seqs: Mutex::default(),
             fences: Mutex::default(),
+            probes: Mutex::default(),
             violations: Mutex::default(),
         })
     }

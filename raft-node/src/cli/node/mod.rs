@@ -2,6 +2,7 @@
 
 mod add;
 mod join;
+mod prefer;
 mod promote;
 mod refill;
 mod remove;
@@ -30,6 +31,7 @@ Examples:
   quorate node refill 3
   quorate node remove 4
   quorate node transfer --to 2
+  quorate node prefer 1 2
   quorate node snapshot
 
 The id of a removed node can never be used again. All node commands are safe to repeat.";
@@ -56,6 +58,8 @@ pub(crate) enum Node {
     Remove(remove::Remove),
     /// Transfer leadership to another node
     Transfer(transfer::Transfer),
+    /// Choose the nodes that should lead, such as those near most users
+    Prefer(prefer::Prefer),
     /// Make nodes take a snapshot of their state and delete the log entries that it covers
     Snapshot(snapshot::Snapshot),
 }
@@ -73,6 +77,7 @@ impl Node {
             Node::Skip(skip) => skip.run(&client, output).await,
             Node::Remove(remove) => remove.run(&client, output).await,
             Node::Transfer(transfer) => transfer.run(&client, output).await,
+            Node::Prefer(prefer) => prefer.run(&client, output).await,
             Node::Snapshot(snapshot) => snapshot.run(&client, output).await,
         }
     }

@@ -318,6 +318,8 @@ fn invalid_command_lines_are_refused() {
         "node remove -1",
         "node transfer 2",
         "node transfer --to x",
+        "node prefer",
+        "node prefer 1 --none",
         "node snapshot x",
         "status 1",
     ] {

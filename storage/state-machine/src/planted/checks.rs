@@ -1,4 +1,4 @@
-//! Planted bugs that each switch off one safeguard of the repairs (docs/adr/0033-repairs.md).
+//! Planted bugs that each switch off one safeguard of the repairs (ADR 33) or of linearizable reads (ADR 44).
 //!
 //! They are not variants of [`super::Bug`], because released programs may match that enum exhaustively.
 
@@ -25,6 +25,18 @@ pub enum Check {
     KeptLog,
     /// A command is skipped only if it fails at the other voters too.
     FailureComparison,
+    /// A read is confirmed only by a round that began after it arrived.
+    RoundAfterRead,
+    /// A follower confirms a read only if it has the leader's vote.
+    FollowerVote,
+    /// The leader confirms a read only if it has not voted for another node since.
+    LeaderVote,
+    /// The leader's commit index counts only after it has committed in its term.
+    CommitInTerm,
+    /// The leader and one other node confirm a read only if they are a majority of the voters.
+    ReadMajority,
+    /// A read needs a majority of both halves of a joint membership.
+    BothHalves,
 }
 
 #[cfg(not(feature = "testing"))]
@@ -41,7 +53,7 @@ static OFF: std::sync::OnceLock<Check> = std::sync::OnceLock::new();
 #[cfg(feature = "testing")]
 impl Check {
     /// The name of each bug, and the check that it switches off.
-    pub const BUGS: [(&str, Check); 11] = [
+    pub const BUGS: [(&str, Check); 17] = [
         ("writes-not-compared", Check::WriteHashes),
         ("states-not-compared", Check::StateComparison),
         ("copy-not-compared", Check::CopyComparison),
@@ -53,6 +65,12 @@ impl Check {
         ("restored-tables-not-checked", Check::RestoredTables),
         ("log-not-kept", Check::KeptLog),
         ("failure-not-compared", Check::FailureComparison),
+        ("read-joins-sent-round", Check::RoundAfterRead),
+        ("follower-vote-not-compared", Check::FollowerVote),
+        ("leader-vote-not-compared", Check::LeaderVote),
+        ("read-before-commit-in-term", Check::CommitInTerm),
+        ("any-two-confirm-a-read", Check::ReadMajority),
+        ("one-half-confirms-a-read", Check::BothHalves),
     ];
 
     pub fn is_off(self) -> bool {

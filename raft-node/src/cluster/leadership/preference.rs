@@ -1,0 +1,197 @@
+//! Returns leadership to the nodes that the operator prefers ([ADR 44](../../../../docs/adr/0044-regions.md)).
+//!
+//! Elections ignore the preference. A leader that is not preferred hands over to a preferred voter that has been fit
+//! for a while.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, MutexGuard};
+use std::time::Duration;
+
+use futures::future::join_all;
+use quorate_storage::state::StateStore;
+use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
+
+use crate::node::NodeCore;
+use crate::peers::admin::ChangeStep;
+use crate::peers::frame::{PROTOCOL_REGIONS, Reply, Request};
+
+/// The key of the [`Preference`] in root's private data.
+pub const PREFERENCE_KEY: &str = "preferred-leaders";
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// How long a node must have been fit. The time doubles with each attempt, because each one delays writes.
+const FIT_TIME_MIN: Duration = Duration::from_secs(5);
+const DOUBLINGS_MAX: u32 = 7;
+/// The attempts are forgotten after this time without one.
+const ATTEMPTS_AGE_MAX: Duration = Duration::from_secs(3600);
+/// How long a hand-over for any other reason stands, unless the former leader stops.
+const HAND_OVER_STANDS: Duration = Duration::from_secs(600);
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Preference {
+    pub nodes: BTreeSet<u64>,
+    /// Makes the same nodes a new preference, which ends all waits.
+    pub set_at_ms: u64,
+}
+
+/// What a node remembers until the preference changes.
+#[derive(Debug, Default)]
+pub(crate) struct Preferred {
+    /// A copy, because a leader with a hanging disk must hand over without reading its state.
+    preference: Preference,
+    /// To whom this node last handed over for another reason, and when.
+    pub(super) handed_over: Option<(u64, Instant)>,
+    /// Since when each preferred voter has been fit, by its id and the id of its process.
+    fit_since: BTreeMap<(u64, u128), Instant>,
+    doublings: u32,
+    last_attempt: Option<Instant>,
+}
+
+impl Preferred {
+    pub(crate) fn contains(&self, id: u64) -> bool {
+        self.preference.nodes.contains(&id)
+    }
+
+    /// Takes the processes that are fit now. Returns the node to hand over to, if that is due.
+    fn on_poll(&mut self, fit: Vec<(u64, u128)>, now: Instant) -> Option<u64> {
+        self.fit_since.retain(|process, _| fit.contains(process));
+        for process in fit {
+            self.fit_since.entry(process).or_insert(now);
+        }
+        if self.last_attempt.is_some_and(|at| now - at >= ATTEMPTS_AGE_MAX) {
+            self.doublings = 0;
+        }
+        let (since, process) = self.fit_since.iter().map(|(process, since)| (*since, *process)).min()?;
+        let waited = now - self.last_attempt.map_or(since, |at| at.max(since));
+        if waited < FIT_TIME_MIN * 2_u32.pow(self.doublings) {
+            return None;
+        }
+        // If this attempt fails, another preferred node is next.
+        self.fit_since.remove(&process);
+        self.doublings = DOUBLINGS_MAX.min(self.doublings + 1);
+        self.last_attempt = Some(now);
+        Some(process.0)
+    }
+}
+
+/// Runs on every node, until it stops.
+pub(crate) async fn follow_preference<S: StateStore>(core: Arc<NodeCore<S>>) {
+    loop {
+        let applied = core.applied.borrow().index();
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if core.stopping.is_cancelled() {
+            return;
+        }
+        core.load_preference();
+        let fit = core.fit_successors(applied).await;
+        let due = core.preferred().on_poll(fit, Instant::now());
+        let Some(to) = due else { continue };
+        match core.transfer_leadership(Some(to)).await {
+            Ok(leader) => tracing::info!(leader, "a preferred node has taken leadership over"),
+            Err(refusal) => tracing::warn!(to, ?refusal, "failed to hand leadership to a preferred node"),
+        }
+    }
+}
+
+impl<S: StateStore> NodeCore<S> {
+    pub(crate) fn preferred(&self) -> MutexGuard<'_, Preferred> {
+        self.preferred.lock().expect("nothing panics while it holds the lock")
+    }
+
+    /// Updates the copy of the preference, if the state can be read.
+    pub(crate) fn load_preference(&self) {
+        if self.integrity.check_usable().is_ok()
+            && let Ok((stored, _)) = self.root_data::<Preference>(PREFERENCE_KEY)
+        {
+            let (preference, mut known) = (stored.unwrap_or_default(), self.preferred());
+            if known.preference != preference {
+                *known = Preferred {
+                    preference,
+                    ..Preferred::default()
+                };
+            }
+        }
+    }
+
+    /// Answers [`Request::Fitness`].
+    pub(crate) fn fitness(&self, applied_min: u64) -> Reply {
+        let applied = self.applied.borrow().index();
+        let is_fit = applied >= applied_min
+            && self.readiness().is_ok()
+            && self.own_problem().is_none()
+            && !self.disk.is_low()
+            // Elections are off while the disk hangs.
+            && self.raft.runtime_config().is_elect_enabled();
+        let handed_over = self.preferred().handed_over;
+        Reply::Fitness {
+            fit_run: is_fit.then_some(self.run.0),
+            successor: handed_over.and_then(|(to, at)| (at.elapsed() < HAND_OVER_STANDS).then_some(to)),
+        }
+    }
+
+    /// Returns the preferred voters that could lead now, or none if leadership should stay where it is.
+    async fn fit_successors(&self, applied_min: u64) -> Vec<(u64, u128)> {
+        let (own, preferred) = (self.book.id, self.preferred().preference.nodes.clone());
+        if preferred.is_empty() || preferred.contains(&own) || !self.leads() {
+            return Vec::new();
+        }
+        let voters: Vec<u64> = self.raft.voter_ids().filter(|id| *id != own).collect();
+        // A new leader would begin the snapshot of a new or damaged node again.
+        let is_settled = self
+            .changes_shown()
+            .iter()
+            .all(|it| matches!(it.step, ChangeStep::Done | ChangeStep::Failed))
+            && !voters.iter().any(|id| self.integrity.is_in_quarantine(*id));
+        if !is_settled {
+            return Vec::new();
+        }
+        let ask = |id: u64| async move {
+            let (request, within) = (Request::Fitness { applied_min }, self.poll_timeout());
+            (
+                id,
+                self.pool.call_if_supported(id, PROTOCOL_REGIONS, request, within).await,
+            )
+        };
+        let mut fit = Vec::new();
+        for (id, answer) in join_all(voters.into_iter().map(ask)).await {
+            match answer {
+                // An older build does not say whether it has chosen this leader.
+                Ok(None) => return Vec::new(),
+                Ok(Some(Reply::Fitness { successor, .. })) if successor == Some(own) => return Vec::new(),
+                Ok(Some(Reply::Fitness { fit_run: Some(run), .. })) if preferred.contains(&id) => fit.push((id, run)),
+                _ => {}
+            }
+        }
+        fit
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Polls once a second. Returns the second and the node of each attempt.
+    fn attempts(seconds: u64, fit: impl Fn(u64) -> Vec<(u64, u128)>) -> Vec<(u64, u64)> {
+        let (mut preferred, start) = (Preferred::default(), Instant::now());
+        let poll = |s: u64| Some((s, preferred.on_poll(fit(s), start + Duration::from_secs(s))?));
+        (0..seconds).filter_map(poll).collect()
+    }
+
+    #[test]
+    fn a_node_must_be_fit_without_a_break() {
+        assert_eq!(attempts(15, |s| if s == 4 { vec![] } else { vec![(2, 0)] }), [(10, 2)]);
+    }
+
+    #[test]
+    fn a_node_that_keeps_restarting_is_left_alone_for_an_hour() {
+        let found = attempts(3630, |s| vec![(2, u128::from(s / 15))]);
+        assert_eq!(found, [(5, 2), (25, 2), (3625, 2)]);
+    }
+
+    #[test]
+    fn failed_attempts_become_rarer_and_take_turns() {
+        assert_eq!(attempts(70, |_| vec![(2, 0), (3, 0)]), [(5, 2), (15, 3), (35, 2)]);
+    }
+}
