@@ -54,6 +54,17 @@ impl RoundTrips {
         of_peer.push_back(took);
     }
 
+    /// Returns the round trip within which `count` of these peers answer, or zero if that is not known.
+    pub(crate) fn to_nearest(&self, count: usize, peers: impl Iterator<Item = u64>) -> Duration {
+        let recent = self.recent();
+        let mut times: Vec<Duration> = peers
+            .filter_map(|peer| recent.by_peer.get(&peer)?.iter().min().copied())
+            .collect();
+        times.sort_unstable();
+        times.truncate(count);
+        times.pop().unwrap_or_default()
+    }
+
     /// Returns a warning for the operator if a peer is too far away for the timers. Warns again only if the round trip
     /// grows.
     pub fn advice(&self) -> Option<String> {
@@ -112,6 +123,15 @@ mod tests {
     fn measure(round_trips: &RoundTrips, peer: u64, ms: &[u64]) {
         ms.iter()
             .for_each(|ms| round_trips.measured(peer, Duration::from_millis(*ms)));
+    }
+
+    #[test]
+    fn a_distant_peer_counts_only_if_the_majority_needs_it() {
+        let round_trips = round_trips();
+        measure(&round_trips, 2, &[90, 70]);
+        measure(&round_trips, 3, &[1]);
+        assert_eq!(round_trips.to_nearest(1, 1..=3).as_millis(), 1);
+        assert_eq!(round_trips.to_nearest(1, 1..=2).as_millis(), 70);
     }
 
     #[test]

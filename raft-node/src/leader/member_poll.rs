@@ -35,6 +35,12 @@ impl<S: StateStore> NodeCore<S> {
         POLL_TIMEOUT.max(self.round_trips.expected() * POLL_ROUND_TRIPS)
     }
 
+    fn round_trip_to_majority(&self, poll: &MemberPoll) -> Duration {
+        let voters = self.voters();
+        let answering = voters.iter().filter(|id| matches!(poll.get(*id), Some(Some(_))));
+        self.round_trips.to_nearest(voters.len() / 2, answering.copied())
+    }
+
     /// Asks all members for their status concurrently, this node included.
     pub(crate) async fn poll_members_within(&self, within: Duration) -> MemberPoll {
         let answers = self.book.members().into_keys().map(|id| async move {
@@ -69,6 +75,7 @@ pub async fn poll_members_while_leading<S: StateStore>(core: Arc<NodeCore<S>>) {
         let mut pause = POLL_INTERVAL;
         if core.leads() {
             let member_poll = core.poll_members().await;
+            core.proposer.set_round_trip(core.round_trip_to_majority(&member_poll));
             raising.on_poll(&core, &member_poll);
             absent.on_poll(&core, &member_poll);
             disks.on_poll(&core, &member_poll).await;

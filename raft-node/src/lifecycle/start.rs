@@ -157,6 +157,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     };
     let integrity = Integrity::new(config.id, dir.clone(), quarantine, machine.write_hashes.clone());
     let applied = machine.applied_now();
+    let apply_times = machine.apply_times.clone();
     let next_expiry = machine.next_expiry();
     let (removed, hashes) = (machine.removed(), machine.hashes());
     let tail = log.state().last;
@@ -191,7 +192,8 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         metrics.proposals.clone(),
         on_fatal.clone(),
     )
-    .with_users_of(state.clone());
+    .with_users_of(state.clone())
+    .with_apply_times(apply_times);
     let core = Arc::new_cyclic(|core: &Weak<NodeCore<S>>| {
         let round_trips = RoundTrips::new(config);
         let within = round_timeout(round_trips.expected());

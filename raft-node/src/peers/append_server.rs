@@ -15,8 +15,7 @@ use crate::node::NodeCore;
 use crate::raft::types::AppendRequest;
 
 /// The maximum number of unanswered appends in the Raft core. At this limit the connection is not read, so the peer
-/// waits. The limit is above what one stream may have in flight, because appends of a stream that has ended may still
-/// be unanswered.
+/// waits. Appends that are on the network do not count, so the limit need not follow the round trip.
 const APPENDS_MAX: usize = 64;
 
 /// The session (stream number) of an append, and the append's outcome.

@@ -26,9 +26,10 @@ use crate::raft::types::{AppendRequest, LogId};
 
 pub use crate::released::append_stream_names::*;
 
-/// The maximum number of unanswered appends to one peer. Each has 2 MiB or one larger entry, so a peer that stops
-/// reading ties up about 64 MiB. With a 1 ms round trip, this is far more than the link can carry.
-pub const IN_FLIGHT_APPENDS_MAX: usize = 32;
+/// The maximum number of unanswered appends to one peer. It allows for the proposer's widest window.
+pub const IN_FLIGHT_APPENDS_MAX: usize = 96;
+/// Further appends also wait once the unanswered ones have this many bytes. That bounds what waits for the peer's disk.
+const IN_FLIGHT_BYTES_MAX: usize = 56 << 20;
 
 /// The stream lets other tasks run after this many bytes. Otherwise a peer that is far behind could keep the leader from
 /// sending heartbeats.
@@ -96,8 +97,8 @@ pub struct AppendStream<S> {
     input: Option<S>,
     /// The stream's number. Replies to earlier streams on the same connection have another number.
     session: u64,
-    /// The unanswered appends, oldest first. There are at most `IN_FLIGHT_APPENDS_MAX`.
-    in_flight: VecDeque<Sent>,
+    /// The unanswered appends and their bytes, oldest first. There are at most `IN_FLIGHT_APPENDS_MAX`.
+    in_flight: VecDeque<(Sent, usize)>,
     metrics: InFlight,
     /// The last entry that the peer will have once it has accepted everything sent.
     sent_upto: Option<LogId>,
@@ -197,7 +198,7 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<S> {
             if session != self.session {
                 continue;
             }
-            let Some(sent) = self.in_flight.pop_front() else {
+            let Some((sent, _)) = self.in_flight.pop_front() else {
                 return broken("the peer sent a reply although no append was in flight");
             };
             self.last_progress = Instant::now();
@@ -212,6 +213,9 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<S> {
         // An append that only announces a commit may be held back in `held`. It still counts toward the limit on
         // appends in flight.
         while self.in_flight.len() + usize::from(self.held.is_some()) < IN_FLIGHT_APPENDS_MAX {
+            if self.in_flight.iter().map(|(_, bytes)| bytes).sum::<usize>() >= IN_FLIGHT_BYTES_MAX {
+                break;
+            }
             // Stop if the peer does not read, so that the write buffer stays bounded.
             if link.wire.poll_ready_unpin(cx)?.is_pending() {
                 break;
@@ -281,7 +285,8 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<S> {
                 append: Append::from_raft(request),
             },
         });
-        self.bytes_in_turn += frame.len();
+        let bytes = frame.len();
+        self.bytes_in_turn += bytes;
         link.wire.start_send_unpin(frame)?;
         self.unflushed = true;
         self.sent_upto = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
@@ -289,10 +294,11 @@ impl<S: Stream<Item = AppendRequest> + Unpin> AppendStream<S> {
         if self.in_flight.is_empty() {
             self.last_progress = now;
         }
-        self.in_flight.push_back(Sent {
+        let sent = Sent {
             term: request.vote.leader_id.term,
             at: now,
-        });
+        };
+        self.in_flight.push_back((sent, bytes));
         self.metrics.set(self.in_flight.len());
         Ok(())
     }

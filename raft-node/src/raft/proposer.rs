@@ -1,51 +1,46 @@
 //! Batches commands into log entries, for throughput. Commands that arrive while earlier entries are in flight are
 //! proposed together as one entry, so they share one round trip and one fsync per node.
 
+pub(crate) mod apply_times;
+mod batcher;
+mod flow;
+mod heavy;
 pub(crate) mod queue;
+mod weight;
+mod window;
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::stream::FuturesUnordered;
-use futures::{FutureExt, StreamExt};
-use openraft::async_runtime::WatchReceiver;
-use openraft::errors::{ClientWriteError, RaftError};
 use quorate_state_machine::engine::codec::{self, Kind};
 use quorate_state_machine::engine::command::is_delayable;
-use quorate_state_machine::{Caller, EntryMeta, Outcome, PackedEntry, Query, SpaceId, WhoAmI, query};
+use quorate_state_machine::{Caller, Outcome, Query, SpaceId, WhoAmI, query};
 use quorate_storage::FatalHook;
 use quorate_storage::state::StateStore;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
-use self::queue::{Queue, User, Waiting};
+use self::apply_times::ApplyTimes;
+use self::batcher::Batcher;
+use self::flow::{MIXED_ROWS_MAX, SharedFlow};
+use self::heavy::Job;
+use self::queue::{User, Waiting};
+use self::weight::{LIGHT_ROWS_MAX, Weight};
 use crate::clock::Clock;
 use crate::metrics::ProposalMetrics;
-use crate::raft::batching::Batching;
 use crate::raft::internal_command::SkippedInternal;
 use crate::raft::large_commands::{LargeCommands, LargePermit};
-use crate::raft::pacing::Pacing;
 use crate::raft::state_machine::{AppliedState, Raft};
-use crate::raft::types::Payload;
 use crate::tasks::spawn_critical;
 
-/// The maximum number of entries in flight. With two, the disk can write one while the other is on the network. More
-/// would only make the batches smaller.
-const ENTRIES_IN_FLIGHT_MAX: usize = 2;
-/// The maximum number of commands in one entry. It bounds the time that applying the entry takes.
-const BATCH_COMMANDS_MAX: usize = 1024;
-/// An entry takes no more commands once it has this many bytes. Its last command may have a little over 4 MiB.
-const BATCH_BYTES_MAX: usize = 1 << 20;
-/// The maximum age of the oldest queued command while entries are being committed. Beyond it, the users with the most
-/// in the queue get 429 at once: they would wait even longer, and callers prefer a quick retry to a time-out. A
-/// healthy queue empties every few milliseconds, and a disk's temporary stalls are shorter than this limit.
-const QUEUE_AGE_MAX: Duration = Duration::from_secs(1);
-/// If no entry was committed for this long, the queue counts as stalled rather than overloaded. A command then waits
-/// for a majority until its deadline.
-const STALL_TIMEOUT: Duration = Duration::from_secs(2);
+/// A command of more bytes needs a [`LargePermit`]. It may have a little over 4 MiB.
+const LARGE_BYTES: usize = 1 << 20;
+/// While others write, a heavy command is refused no sooner than this. A caller who ignores `Retry-After` would
+/// otherwise keep the nodes busy with parsing.
+const HEAVY_REFUSAL_DELAY: Duration = Duration::from_secs(1);
 /// How long a read receipt may be delayed to share a log entry with other commands, so that many users marking messages
 /// as read cause few log entries.
 const DELAY_MAX: Duration = Duration::from_millis(900);
@@ -75,6 +70,7 @@ pub enum ProposeError {
 /// command is proposed. If the caller wins, after its deadline has passed, the command is never proposed.
 struct QueuedCommand {
     command: Bytes,
+    rows: u32,
     since: Instant,
     /// The latest time at which to propose the command. Until then, a delayable command waits to share an entry with
     /// others.
@@ -103,7 +99,7 @@ pub struct Proposer {
     bytes: Arc<Semaphore>,
     large: LargeCommands,
     skipped: SkippedInternal,
-    flow: SharedFlow,
+    flow: Arc<SharedFlow>,
     applied: watch::Receiver<AppliedState>,
     metrics: ProposalMetrics,
 }
@@ -117,7 +113,10 @@ impl Proposer {
         on_fatal: FatalHook,
     ) -> Self {
         let (patient, may_wait) = mpsc::channel(queue::COMMANDS_MAX);
-        let (flow, arrived) = (SharedFlow::default(), Arc::new(Notify::new()));
+        let (flow, arrived) = (
+            SharedFlow::<QueuedCommand>::new(Instant::now()),
+            Arc::new(Notify::new()),
+        );
         let pump = Batcher {
             raft,
             flow: flow.clone(),
@@ -127,6 +126,7 @@ impl Proposer {
             delayable: may_wait,
             delayed: VecDeque::new(),
             due: None,
+            busy_until: Instant::now(),
             clock,
         };
         spawn_critical("the proposer", on_fatal, pump.run());
@@ -159,15 +159,36 @@ impl Proposer {
         Self { find_user, ..self }
     }
 
+    pub(crate) fn with_apply_times(self, times: ApplyTimes) -> Self {
+        self.flow.lock().apply_times = times;
+        self
+    }
+
+    /// Sets the round trip to a majority, which the window of entries in flight follows.
+    pub(crate) fn set_round_trip(&self, round_trip: Duration) {
+        self.flow.lock().window.set_round_trip(round_trip);
+    }
+
     /// Proposes an encoded envelope on this node and waits until it is applied here.
     pub async fn propose(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
         if self.skipped.contains(&command) {
             tokio::time::sleep(SKIPPED_DELAY).await;
             return Err(ProposeError::Expired);
         }
+        let (weight, arrival) = (Weight::of(&command), Instant::now());
+        let result = self.submit(command, weight, deadline).await;
+        let is_refused = weight.rows > LIGHT_ROWS_MAX && matches!(result, Err(ProposeError::Overloaded));
+        if is_refused && self.flow.lock().heavy.is_contended(Instant::now()) {
+            let delay = HEAVY_REFUSAL_DELAY.min(deadline.saturating_duration_since(arrival) / 2);
+            tokio::time::sleep_until(arrival + delay).await;
+        }
+        result
+    }
+
+    async fn submit(&self, command: Bytes, weight: Weight, deadline: Instant) -> Result<Outcome, ProposeError> {
         let mut large = None;
-        if command.len() > BATCH_BYTES_MAX {
-            large = Box::pin(self.large.acquire((self.find_user)(&command), deadline)).await;
+        if command.len() > LARGE_BYTES {
+            large = Box::pin(self.large_permit((self.find_user)(&command), deadline)).await;
             if large.is_none() {
                 return self.failed(ProposeError::Overloaded);
             }
@@ -178,6 +199,7 @@ impl Proposer {
         let now = Instant::now();
         let waiting = QueuedCommand {
             command: command.clone(),
+            rows: weight.rows,
             since: now,
             due: now,
             stage: stage.clone(),
@@ -188,8 +210,17 @@ impl Proposer {
         if self.delayable.is_closed() {
             return self.failed(ProposeError::Stopped);
         }
-        if !is_delayable(&command) {
-            self.enqueue(waiting);
+        if !is_delayable(&command) || weight.rows > MIXED_ROWS_MAX {
+            let job = Job {
+                waiting: Waiting {
+                    command: waiting,
+                    bytes: command.len(),
+                    since: now,
+                },
+                rows: weight.rows,
+                latest: deadline - deadline.saturating_duration_since(now) / 4,
+            };
+            refuse(self.flow.push(job, weight.is_urgent, || (self.find_user)(&command)));
         } else if self.delay(waiting, deadline).is_none() {
             return self.failed(ProposeError::Overloaded);
         }
@@ -227,27 +258,24 @@ impl Proposer {
         }
     }
 
-    /// Queues the command, and answers the commands that the queue refuses.
-    fn enqueue(&self, command: QueuedCommand) {
-        let (bytes, since) = (command.command.len(), command.since);
-        let Some(new) = self.flow.lock().queue.push_if_short(Waiting { command, bytes, since }) else {
-            return;
-        };
-        let user = (self.find_user)(&new.command.command);
-        let mut flow = self.flow.lock();
-        let is_slow = flow.is_overloaded(since);
-        let refused = flow.queue.push(user, new, is_slow);
-        drop(flow);
-        for command in refused {
-            // Sending fails if the caller has stopped waiting.
-            let _ = command.answer.send(Err(ProposeError::Overloaded));
+    /// Waits for the permit of a large command. A user who rests leaves it to others meanwhile.
+    async fn large_permit(&self, user: User, deadline: Instant) -> Option<LargePermit> {
+        let latest = deadline - deadline.saturating_duration_since(Instant::now()) / 2;
+        loop {
+            let permit = self.large.acquire(user, deadline).await?;
+            let rest = self.flow.lock().heavy.rest_of(user, Instant::now());
+            let Some(until) = rest else { return Some(permit) };
+            drop(permit);
+            if latest < until {
+                return None;
+            }
+            tokio::time::sleep_until(until).await;
         }
     }
 
     /// Queues a command that may wait to share a log entry with others. It waits for at most half of the time until its
     /// deadline, to leave time for replication. Returns `None` if too many wait, or if the queue is overloaded.
     fn delay(&self, mut command: QueuedCommand, deadline: Instant) -> Option<()> {
-        // Delayed commands go first once they are due, so they could starve the queue.
         if self.flow.lock().is_overloaded(command.since) {
             return None;
         }
@@ -270,9 +298,21 @@ impl Proposer {
     }
 }
 
+fn refuse(commands: Vec<QueuedCommand>) {
+    for command in commands {
+        // Sending fails if the caller has stopped waiting.
+        let _ = command.answer.send(Err(ProposeError::Overloaded));
+    }
+}
+
 /// Decodes only the first two fields of an envelope.
 fn caller_of(envelope: &[u8]) -> Option<(SpaceId, Caller)> {
-    let (fields, _) = codec::decode_prefix(Kind::ENVELOPE, codec::form(envelope)?, envelope).ok()?;
+    let kind = if is_delayable(envelope) {
+        Kind::PATIENT_ENVELOPE
+    } else {
+        Kind::ENVELOPE
+    };
+    let (fields, _) = codec::decode_prefix(kind, codec::form(envelope)?, envelope).ok()?;
     Some(fields)
 }
 
@@ -284,248 +324,9 @@ fn cancel_unless_proposed(stage: &AtomicU8, given_up: ProposeError, unknown: &st
     }
 }
 
-/// The progress of the queue, used to detect overload.
-struct QueueProgress {
-    /// When the oldest queued command arrived.
-    head: Option<Instant>,
-    /// When an entry was last committed.
-    last_commit: Option<Instant>,
-}
-
-impl QueueProgress {
-    /// Returns whether the queue is overloaded: its oldest command is too old, although entries are being committed.
-    fn is_overloaded(&self, now: Instant) -> bool {
-        let within = |since: Option<Instant>, time| since.is_some_and(|since| now.duration_since(since) <= time);
-        self.head.is_some() && !within(self.head, QUEUE_AGE_MAX) && within(self.last_commit, STALL_TIMEOUT)
-    }
-}
-
-#[derive(Default)]
-struct Flow {
-    /// The waiting commands that may not be delayed.
-    queue: Queue<QueuedCommand>,
-    last_commit: Option<Instant>,
-}
-
-impl Flow {
-    fn is_overloaded(&self, now: Instant) -> bool {
-        let (head, last_commit) = (self.queue.oldest(), self.last_commit);
-        QueueProgress { head, last_commit }.is_overloaded(now)
-    }
-}
-
-/// The lock is held for one operation on the queue, never across an await.
-#[derive(Clone, Default)]
-struct SharedFlow(Arc<Mutex<Flow>>);
-
-impl SharedFlow {
-    fn lock(&self) -> MutexGuard<'_, Flow> {
-        self.0.lock().expect("nothing panics while it holds the lock")
-    }
-}
-
-struct Batcher<S: StateStore> {
-    raft: Raft<S>,
-    flow: SharedFlow,
-    /// Announces each new command.
-    arrived: Arc<Notify>,
-    applied: watch::Receiver<AppliedState>,
-    metrics: ProposalMetrics,
-    delayable: mpsc::Receiver<QueuedCommand>,
-    /// The commands taken from `delayable`, at most `BATCH_COMMANDS_MAX`.
-    delayed: VecDeque<QueuedCommand>,
-    /// The earliest `due` time in `delayed`.
-    due: Option<Instant>,
-    clock: Clock,
-}
-
-impl<S: StateStore> Batcher<S> {
-    async fn run(mut self) {
-        let mut in_flight = FuturesUnordered::new();
-        let (mut batching, mut pacing) = (Batching::default(), Pacing::default());
-        loop {
-            let (now, queued) = (Instant::now(), self.queued());
-            let is_due = self.delayed.len() >= BATCH_COMMANDS_MAX || self.due.is_some_and(|due| due <= now);
-            let has_room = in_flight.len() < ENTRIES_IN_FLIGHT_MAX;
-            let paced = pacing
-                .wait_until(queued, now)
-                .filter(|_| has_room && (1..BATCH_COMMANDS_MAX).contains(&queued));
-            let may_pack = (queued > 0 || is_due) && has_room && paced.is_none();
-            let wake_at = paced.or(self.due.filter(|_| !is_due));
-            tokio::select! {
-                biased;
-                Some((commands, committed)) = in_flight.next() => {
-                    pacing.on_result(commands, self.queued());
-                    if committed {
-                        self.flow.lock().last_commit = Some(Instant::now());
-                    }
-                }
-                () = self.arrived.notified(), if queued == 0 || paced.is_some() => {}
-                patient = self.delayable.recv(), if self.delayed.len() < BATCH_COMMANDS_MAX => {
-                    // The channel closes when the last `Proposer` is dropped.
-                    let Some(patient) = patient else { break };
-                    self.due = Some(self.due.map_or(patient.due, |due| due.min(patient.due)));
-                    self.delayed.push_back(patient);
-                }
-                () = tokio::task::yield_now(), if may_pack => {
-                    if batching.goes_on(self.queued().saturating_sub(1), BATCH_COMMANDS_MAX) {
-                        continue;
-                    }
-                    batching = Batching::default();
-                    if let Some(pack) = self.next_pack() {
-                        let commands = pack.answers.len();
-                        self.metrics.packed.observe(commands as f64);
-                        pacing.on_proposal(commands, Instant::now());
-                        in_flight.push(propose(self.raft.clone(), pack).map(move |committed| (commands, committed)));
-                    }
-                }
-                () = tokio::time::sleep_until(wake_at.unwrap_or(now)), if wake_at.is_some() => {}
-            }
-        }
-    }
-
-    /// Returns the number of waiting commands that may not be delayed.
-    fn queued(&self) -> usize {
-        self.flow.lock().queue.len()
-    }
-
-    /// Builds the next entry. Returns `None` if all waiting commands have been cancelled.
-    fn next_pack(&mut self) -> Option<Batch> {
-        let pack = self.pack();
-        (!pack.answers.is_empty()).then_some(pack)
-    }
-
-    /// Builds one log entry from the commands that are queued now. Commands that may be
-    /// delayed (such as read receipts) are placed next to each other, because adjacent ones share a revision.
-    fn pack(&mut self) -> Batch {
-        let mut commands = Vec::new();
-        let mut answers = Vec::new();
-        let mut bytes = 0;
-        let mut next = self.flow.lock().queue.pop();
-        // If delayed commands are due, add them right after the first queued command, so that other queued
-        // commands cannot crowd them out.
-        let is_due = self.due.is_some_and(|due| due <= Instant::now());
-        loop {
-            let gathered = match next.is_none() && is_due {
-                true => self.delayed.pop_front(),
-                false => None,
-            };
-            let waiting = next
-                .take()
-                .or(gathered)
-                .or_else(|| self.flow.lock().queue.pop())
-                .or_else(|| self.delayed.pop_front());
-            let Some(waiting) = waiting else { break };
-            let proposed = waiting
-                .stage
-                .compare_exchange(QUEUED, PROPOSED, Ordering::AcqRel, Ordering::Acquire);
-            if waiting.due == waiting.since {
-                self.metrics.queued.observe(waiting.since.elapsed().as_secs_f64());
-            }
-            if proposed.is_ok() {
-                bytes += waiting.command.len();
-                commands.push(waiting.command);
-                answers.push(Proposed {
-                    stage: waiting.stage,
-                    answer: waiting.answer,
-                    _permit: waiting.permit,
-                    _large: waiting.large,
-                });
-            }
-            if commands.len() >= BATCH_COMMANDS_MAX || bytes >= BATCH_BYTES_MAX {
-                break;
-            }
-        }
-        self.due = self.delayed.iter().map(|waiting| waiting.due).min();
-        let entry = PackedEntry {
-            meta: self.stamp(),
-            commands: commands.iter().map(|command: &Bytes| command.as_ref()).collect(),
-        };
-        Batch {
-            payload: Payload(entry.encode().into()),
-            answers,
-        }
-    }
-
-    fn stamp(&self) -> EntryMeta {
-        let term = self.raft.server_metrics().borrow_watched().vote.leader_id.term;
-        self.clock.stamp(term, self.applied.borrow().elapsed_ms)
-    }
-}
-
-/// One entry, and the reply channel of each of its commands.
-struct Batch {
-    payload: Payload,
-    answers: Vec<Proposed>,
-}
-
-struct Proposed {
-    stage: Arc<AtomicU8>,
-    answer: Answer,
-    /// Released when the entry's proposal has succeeded or failed.
-    _permit: Option<OwnedSemaphorePermit>,
-    _large: Option<LargePermit>,
-}
-
-/// Proposes the entry and sends each caller its result. Returns whether the entry was committed.
-async fn propose<S: StateStore>(raft: Raft<S>, pack: Batch) -> bool {
-    let mut committed = false;
-    let results = match raft.client_write(pack.payload).await {
-        Ok(written) => {
-            assert_eq!(
-                written.data.len(),
-                pack.answers.len(),
-                "apply answers every command of an entry"
-            );
-            committed = true;
-            written.data.into_iter().map(Ok).collect()
-        }
-        Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => {
-            vec![Err(ProposeError::NotLeader); pack.answers.len()]
-        }
-        Err(error) => vec![Err(ProposeError::Unknown(error.to_string())); pack.answers.len()],
-    };
-    for (proposed, result) in pack.answers.into_iter().zip(results) {
-        if result == Err(ProposeError::NotLeader) {
-            // The command never reached the log, so mark it as queued again. Otherwise a caller that times out at this
-            // very moment would report an unknown outcome.
-            proposed.stage.store(QUEUED, Ordering::Release);
-        }
-        // Sending fails if the caller has stopped waiting.
-        let _ = proposed.answer.send(result);
-    }
-    committed
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_queue_is_overloaded_only_while_entries_commit() {
-        let came = Instant::now();
-        let flow = |head: Option<Instant>, moved_after_ms: Option<u64>| QueueProgress {
-            head,
-            last_commit: moved_after_ms.map(|ms| came + Duration::from_millis(ms)),
-        };
-        let after = |ms| came + Duration::from_millis(ms);
-        let waits = Some(came);
-        assert!(!flow(None, Some(1000)).is_overloaded(after(1500)), "the queue is empty");
-        assert!(
-            !flow(waits, Some(900)).is_overloaded(after(1000)),
-            "the head is not too old"
-        );
-        assert!(flow(waits, Some(900)).is_overloaded(after(1001)));
-        assert!(
-            flow(waits, Some(0)).is_overloaded(after(1500)),
-            "a commit 1.5 s ago is progress"
-        );
-        assert!(!flow(waits, Some(0)).is_overloaded(after(2001)), "commits have stopped");
-        assert!(
-            !flow(waits, None).is_overloaded(after(60_000)),
-            "nothing was ever committed"
-        );
-    }
 
     #[test]
     fn the_caller_is_read_from_an_encoded_envelope() {

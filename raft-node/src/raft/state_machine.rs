@@ -23,6 +23,7 @@ use crate::integrity::write_hashes::WriteHashes;
 use crate::metrics::ApplyMetrics;
 use crate::peers::leader_changes::LeaderChanges;
 use crate::raft::membership::MembershipRecord;
+use crate::raft::proposer::apply_times::ApplyTimes;
 use crate::raft::snapshots::{Snapshot, SnapshotFiles, SnapshotMeta, Snapshots};
 use crate::raft::types::{Entry, EntryPayload, LogId, StoredMembership, TypeConfig, to_raft_log_id};
 use crate::raft::watchers::Watchers;
@@ -74,6 +75,7 @@ pub struct Machine<S> {
     snapshots: Snapshots<S>,
     hashes: StateHashes,
     pub(crate) write_hashes: WriteHashes,
+    pub(crate) apply_times: ApplyTimes,
     /// The id by which tests plant a panic at this node.
     pub(crate) node: u64,
     pub(crate) decisions: Decisions,
@@ -122,6 +124,7 @@ impl<S: StateStore> Machine<S> {
             snapshots,
             hashes: StateHashes::default(),
             write_hashes: WriteHashes::default(),
+            apply_times: ApplyTimes::default(),
             node: 0,
             decisions: Decisions::default(),
             stall: None,

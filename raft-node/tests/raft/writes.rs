@@ -47,6 +47,21 @@ async fn concurrent_writes_through_every_node_are_each_applied_once() {
     cluster.stop().await;
 }
 
+/// A client may send on one WebSocket without waiting for the answers.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn light_and_heavy_sends_of_one_user_keep_their_order() {
+    let cluster = Cluster::start(1).await;
+    let node = &cluster.nodes[cluster.leader().await];
+    node.write(create_room("r")).await.unwrap();
+    let sizes = [1, 60_000, 60_000, 60_000, 1].repeat(5);
+    let answers = join_all(sizes.into_iter().map(|bytes| node.write(send("r", "x".repeat(bytes))))).await;
+    for (answer, expected) in answers.into_iter().zip(1_u64..) {
+        let response = answer.unwrap().outcome.response;
+        assert!(matches!(response, Ok(Response::Sent(Sent { seq, .. })) if seq.0 == expected));
+    }
+    cluster.stop().await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_redirects_when_asked_to() {
     let cluster = Cluster::start(3).await;

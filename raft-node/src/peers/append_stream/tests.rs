@@ -366,6 +366,19 @@ async fn no_more_is_in_flight_than_the_window_holds() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_bytes_in_flight_are_bounded() {
+    let mut bench = Fixture::new();
+    bench.exchange.in_flight[0].1 = IN_FLIGHT_BYTES_MAX;
+    bench.push(append(2, 3, 0));
+    assert_eq!(bench.peer.received(), Some((1, 2, 0)));
+    assert_eq!(bench.peer.received(), None);
+    bench.peer.acknowledge(1).await;
+    assert!(matches!(bench.next().await, Some(Ok(StreamOutcome::Matching(_)))));
+    bench.run();
+    assert_eq!(bench.peer.received(), Some((2, 3, 0)));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_silent_peer_stalls_the_stream() {
     let mut bench = Fixture::with_holding_enabled().await;
     // Silence is not a stall while no append is in flight.

@@ -1,4 +1,4 @@
-//! The order in which waiting commands are proposed, and whose are refused when too many wait.
+//! The order in which light commands are proposed, and whose are refused when too many wait.
 //!
 //! A short queue is served in the order of arrival, so its users need not be looked up. In a long queue, half of the
 //! bytes go to the oldest commands, and half to the users who have the least waiting. The commands of one user keep
@@ -13,7 +13,14 @@ use tokio::time::Instant;
 /// The maximum number of waiting commands. At 10,000 commands a second, a full queue already means a wait of 0.4 s.
 pub(super) const COMMANDS_MAX: usize = 4096;
 /// The maximum bytes of waiting commands. Without a majority, they would otherwise pile up until their deadlines.
-const BYTES_MAX: usize = 60 << 20;
+pub(super) const BYTES_MAX: usize = 60 << 20;
+/// The maximum age of the oldest queued command while entries are being committed. Beyond it, the users with the most
+/// in the queue get 429 at once: they would wait even longer, and callers prefer a quick retry to a time-out. A
+/// healthy queue empties every few milliseconds, and a disk's temporary stalls are shorter than this limit.
+pub(super) const AGE_MAX: Duration = Duration::from_secs(1);
+/// If no entry has emptied the queue for [`AGE_MAX`], the load is no burst, and a long queue only adds to every wait.
+/// It then holds this many commands, which fill about four entries.
+const STANDING_COMMANDS_MAX: usize = 1024;
 /// A queue is long once it has this many commands or bytes, or a command of this age.
 const SHORT_COMMANDS_MAX: usize = 1024;
 const SHORT_BYTES_MAX: usize = 256 << 10;
@@ -42,6 +49,9 @@ pub(super) struct Queue<T> {
     arrivals: u64,
     /// How many more bytes have gone to the oldest commands than to the users with the least.
     lead_of_oldest: isize,
+    /// Since when every entry has left commands behind.
+    backlog_since: Option<Instant>,
+    is_standing: bool,
 }
 
 /// One user's commands in `late`.
@@ -61,6 +71,8 @@ impl<T> Default for Queue<T> {
             bytes: 0,
             arrivals: 0,
             lead_of_oldest: 0,
+            backlog_since: None,
+            is_standing: false,
         }
     }
 }
@@ -78,7 +90,7 @@ impl<T> Queue<T> {
 
     /// Adds the command if the queue is short. Otherwise returns it, for [`Self::push`].
     pub(super) fn push_if_short(&mut self, new: Waiting<T>) -> Option<Waiting<T>> {
-        let is_old = self.oldest().is_some_and(|since| since + SHORT_AGE_MAX < new.since);
+        let is_old = self.is_standing || self.oldest().is_some_and(|since| since + SHORT_AGE_MAX < new.since);
         if is_old || !self.late.is_empty() || self.len() >= SHORT_COMMANDS_MAX || self.bytes >= SHORT_BYTES_MAX {
             return Some(new);
         }
@@ -98,7 +110,12 @@ impl<T> Queue<T> {
             return vec![new.command];
         }
         let mut refused = Vec::new();
-        while self.len() >= COMMANDS_MAX || self.bytes + new.bytes > BYTES_MAX {
+        let commands_max = if self.is_standing {
+            STANDING_COMMANDS_MAX
+        } else {
+            COMMANDS_MAX
+        };
+        while self.len() >= commands_max || self.bytes + new.bytes > BYTES_MAX {
             let Some(&(_, other)) = self.by_bytes.last().filter(|(most, _)| *most >= 2 * own) else {
                 refused.push(new.command);
                 return refused;
@@ -135,6 +152,12 @@ impl<T> Queue<T> {
         Some(waiting.command)
     }
 
+    /// Notes that an entry has taken all the commands that it can.
+    pub(super) fn on_packed(&mut self, now: Instant) {
+        self.backlog_since = self.oldest().map(|_| self.backlog_since.unwrap_or(now));
+        self.is_standing = self.backlog_since.is_some_and(|since| since + AGE_MAX <= now);
+    }
+
     fn remove(&mut self, user: User, take: fn(&mut VecDeque<u64>) -> Option<u64>) -> Waiting<T> {
         let line = self.lines.get_mut(&user).expect("the user has a line");
         let taken = take(&mut line.numbers).and_then(|number| self.late.remove(&number));
@@ -161,6 +184,24 @@ mod tests {
         let since = Instant::now();
         let rest = queue.push_if_short(Waiting { command, bytes, since });
         rest.map_or_else(Vec::new, |new| queue.push(Some(UserId(user)), new, is_slow))
+    }
+
+    #[test]
+    fn lasting_overload_shortens_the_queue_until_it_has_been_empty() {
+        let (mut queue, now) = (Queue::default(), Instant::now());
+        let flood = |queue: &mut Queue<u64>| {
+            (0..2000)
+                .filter(|it| push(queue, 1, *it, 100, false).is_empty())
+                .count()
+        };
+        push(&mut queue, 1, 0, 100, false);
+        queue.on_packed(now);
+        queue.on_packed(now + AGE_MAX);
+        assert_eq!(flood(&mut queue), STANDING_COMMANDS_MAX - 1);
+        assert_eq!(push(&mut queue, 2, 9999, 100, false), [1022], "another user gets in");
+        while queue.pop().is_some() {}
+        queue.on_packed(now + AGE_MAX);
+        assert_eq!(flood(&mut queue), 2000);
     }
 
     #[test]

@@ -1,13 +1,13 @@
 //! Applies a batch of entries: writes their changes, then replies to the proposers, then wakes the watchers.
 
 use std::io;
-use std::time::Instant;
 
 use openraft::storage::ApplyResponder;
 use quorate_state_machine::engine::version::REPAIRS;
 use quorate_state_machine::{Outcome, Overlay, RowCache, Topic, View};
 use quorate_storage::state::{Applied, StateStore};
 use quorate_storage::{block_in_place, block_in_place_if, log};
+use tokio::time::Instant;
 
 use super::read_ahead::read_ahead;
 use super::{AppliedState, Machine, packed, read_applied_state};
@@ -164,6 +164,7 @@ impl<S: StateStore> Machine<S> {
         if reads.is_none() {
             self.cache.set_factor(self.state.row_cache_factor());
         }
+        let mut times = Vec::with_capacity(batch.len());
         let (cache, mut hashes) = (std::mem::take(&mut self.cache), Vec::with_capacity(batch.len()));
         // An entry that has failed or has skipped commands is not read ahead.
         let entries = batch
@@ -174,7 +175,7 @@ impl<S: StateStore> Machine<S> {
             let mut overlay = Overlay::with_cache(recording.as_ref().map_or(view, |it| it as &dyn View), cache);
             let mut outcomes = Vec::with_capacity(batch.len());
             for (entry, _) in batch {
-                let index = entry.log_id.index;
+                let (index, began) = (entry.log_id.index, Instant::now());
                 outcomes.push(match packed(entry) {
                     Some(bytes) => apply_entry(&mut overlay, self.node, index, bytes, to_skip, &|it| {
                         self.check_version(it)
@@ -182,6 +183,7 @@ impl<S: StateStore> Machine<S> {
                     None => Vec::new(),
                 });
                 hashes.push((index, overlay.take_write_hash()));
+                times.push((index, began.elapsed()));
             }
             let now = read_applied_state(&overlay, last).map_err(ApplyError::other)?;
             Ok((outcomes, overlay.into_changes_and_cache(), now))
@@ -195,6 +197,7 @@ impl<S: StateStore> Machine<S> {
         for (index, hash) in hashes {
             self.write_hashes.push(index, hash);
         }
+        self.apply_times.record(&times, start.elapsed());
         self.metrics
             .observe(batch.len(), outcomes.iter().map(Vec::len).sum(), start.elapsed());
         Ok((outcomes, now))

@@ -1,0 +1,150 @@
+//! What the callers and the batcher share, and in which of the two queues a command waits.
+
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::QueuedCommand;
+use super::apply_times::ApplyTimes;
+use super::heavy::{Heavy, Job};
+use super::queue::{AGE_MAX, Queue, User, Waiting};
+use super::weight::LIGHT_ROWS_MAX;
+use super::window::Window;
+
+/// If no entry was committed for this long, the queue counts as stalled rather than overloaded. A command then waits
+/// for a majority until its deadline.
+const STALL_TIMEOUT: Duration = Duration::from_secs(2);
+/// The rows of larger commands that may wait among the light ones, so that an occasional one needs no entry of its own.
+pub(super) const MIXED_ROWS_MAX: u32 = 1200;
+
+pub(super) struct Flow<T> {
+    pub(super) light: Queue<T>,
+    pub(super) heavy: Heavy<T>,
+    pub(super) window: Window,
+    pub(super) apply_times: ApplyTimes,
+    pub(super) last_commit: Option<Instant>,
+    /// The rows of the larger commands that `light` has taken since it was last empty.
+    mixed_rows: u32,
+}
+
+impl<T> Flow<T> {
+    /// Returns whether the oldest light command is too old, although entries are being committed.
+    pub(super) fn is_overloaded(&self, now: Instant) -> bool {
+        self.is_committing(now) && self.light.oldest().is_some_and(|since| since + AGE_MAX < now)
+    }
+
+    fn is_committing(&self, now: Instant) -> bool {
+        self.last_commit.is_some_and(|at| now <= at + STALL_TIMEOUT)
+    }
+
+    fn push_light(&mut self, user: User, new: Waiting<T>) -> Vec<T> {
+        let is_slow = self.is_overloaded(new.since);
+        let rest = self.light.push_if_short(new);
+        rest.map_or_else(Vec::new, |new| self.light.push(user, new, is_slow))
+    }
+}
+
+/// The lock is never held across an await, or while the state is read.
+pub(super) struct SharedFlow<T = QueuedCommand>(Mutex<Flow<T>>);
+
+impl<T> SharedFlow<T> {
+    pub(super) fn new(now: Instant) -> Arc<Self> {
+        Arc::new(Self(Mutex::new(Flow {
+            light: Queue::default(),
+            heavy: Heavy::new(now),
+            window: Window::default(),
+            apply_times: ApplyTimes::default(),
+            last_commit: None,
+            mixed_rows: 0,
+        })))
+    }
+
+    pub(super) fn lock(&self) -> MutexGuard<'_, Flow<T>> {
+        self.0.lock().expect("nothing panics while it holds the lock")
+    }
+
+    /// Queues the command, and returns the commands that are refused. Looks the user up only if that matters.
+    pub(super) fn push(&self, mut job: Job<T>, is_urgent: bool, find_user: impl FnOnce() -> User) -> Vec<T> {
+        let (now, is_light) = (job.waiting.since, job.rows <= LIGHT_ROWS_MAX);
+        let mut flow = self.lock();
+        if flow.light.len() == 0 {
+            flow.mixed_rows = 0;
+        }
+        let has_heavy_users = flow.heavy.sweep(now);
+        if is_urgent || (is_light && !has_heavy_users) {
+            let Some(waiting) = flow.light.push_if_short(job.waiting) else {
+                return Vec::new();
+            };
+            job.waiting = waiting;
+        }
+        drop(flow);
+        let user = find_user();
+        let mut flow = self.lock();
+        if !is_urgent {
+            let mixed_rows = flow.mixed_rows + if is_light { 0 } else { job.rows };
+            if flow.heavy.claims(user, job.rows, now) || mixed_rows > MIXED_ROWS_MAX {
+                let is_committing = flow.is_committing(now);
+                return flow.heavy.push(user, job, is_committing);
+            }
+            flow.mixed_rows = mixed_rows;
+        }
+        flow.push_light(user, job.waiting)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_state_machine::UserId;
+
+    use super::*;
+
+    fn job(rows: u32, since: Instant) -> Job<u32> {
+        let waiting = Waiting {
+            command: rows,
+            bytes: 1,
+            since,
+        };
+        Job {
+            waiting,
+            rows,
+            latest: since,
+        }
+    }
+
+    #[test]
+    fn only_other_users_and_urgent_commands_pass_a_flood() {
+        let now = Instant::now();
+        let flow = SharedFlow::<u32>::new(now);
+        flow.push(job(30, now), false, || panic!("a plain send needs no user"));
+        for (user, rows, is_urgent) in [
+            (1, 700, false),
+            (1, 701, false),
+            (1, 31, false),
+            (2, 32, false),
+            (1, 33, true),
+        ] {
+            flow.push(job(rows, now), is_urgent, || Some(UserId(user)));
+        }
+        let mut flow = flow.lock();
+        assert!(std::iter::from_fn(|| flow.light.pop()).eq([30, 700, 32, 33]));
+        assert_eq!(flow.heavy.pop(None, now, &mut Vec::new()).unwrap().0, [701, 31]);
+    }
+
+    #[test]
+    fn a_queue_is_overloaded_only_while_entries_commit() {
+        let came = Instant::now();
+        let after = |ms| came + Duration::from_millis(ms);
+        let flow = SharedFlow::<u32>::new(came);
+        flow.push(job(30, came), false, || None);
+        let mut flow = flow.lock();
+        assert!(!flow.is_overloaded(after(1500)), "nothing was ever committed");
+        flow.last_commit = Some(came);
+        assert_eq!(
+            [1000, 1001, 2001].map(|ms| flow.is_overloaded(after(ms))),
+            [false, true, false]
+        );
+        flow.light.pop();
+        assert!(!flow.is_overloaded(after(1500)), "the queue is empty");
+    }
+}

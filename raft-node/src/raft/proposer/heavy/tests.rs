@@ -1,0 +1,77 @@
+use quorate_state_machine::UserId;
+
+use super::*;
+
+const ANN: User = Some(UserId(1));
+const BOB: User = Some(UserId(2));
+const MS: Duration = Duration::from_millis(1);
+
+fn job(command: u32, rows: u32, bytes: usize, since: Instant) -> Job<u32> {
+    let (waiting, latest) = (Waiting { command, bytes, since }, since + MS * 60_000);
+    Job { waiting, rows, latest }
+}
+
+/// Returns how many of Ann's commands start within 2 s, if each takes `takes_ms` and `writer` sends every 5 ms.
+fn started(takes_ms: u32, writer: User) -> usize {
+    let start = Instant::now();
+    let (mut heavy, mut in_flight) = (Heavy::new(start), VecDeque::<(u32, Shares)>::new());
+    for number in 0..1000 {
+        heavy.push(ANN, job(number, ENTRY_ROWS_MAX, 0, start), true);
+    }
+    for ms in 0..2000_u32 {
+        let now = start + MS * ms;
+        if ms.is_multiple_of(5) {
+            heavy.claims(writer, 30, now);
+        }
+        if in_flight.front().is_some_and(|it| it.0 == ms) {
+            heavy.on_result(in_flight.pop_front().unwrap().1, MS * takes_ms, now);
+        }
+        if in_flight.len() < 2 && heavy.ready_at(2, now).unwrap() <= now {
+            let (_, shares) = heavy.pop(None, now, &mut Vec::new()).unwrap();
+            let ends = in_flight.back().map_or(ms, |it| it.0) + takes_ms;
+            in_flight.push_back((ends, shares));
+        }
+    }
+    1000 - heavy.len()
+}
+
+#[test]
+fn a_user_rests_only_while_others_write() {
+    assert_eq!(started(10, ANN), 201);
+    assert_eq!(started(10, BOB), 50);
+    assert_eq!(started(20, BOB), 2);
+}
+
+#[test]
+fn users_take_turns_and_keep_their_order() {
+    let now = Instant::now();
+    let (mut heavy, mut refused) = (Heavy::new(now), Vec::new());
+    for (user, number) in [(ANN, 1), (ANN, 2), (ANN, 3), (BOB, 4)] {
+        heavy.push(user, job(number, 5000, 1, now), true);
+    }
+    assert!(heavy.claims(ANN, 30, now), "a send follows its user's batch");
+    assert!(
+        heavy.pop(Some(now), now, &mut refused).is_none(),
+        "a batch follows earlier sends"
+    );
+    for expected in [[1, 4], [2, 3]] {
+        let (commands, shares) = heavy.pop(None, now, &mut refused).unwrap();
+        assert_eq!(commands, expected);
+        heavy.on_result(shares, MS, now);
+    }
+    assert!(!heavy.claims(ANN, 30, now));
+    assert!(!heavy.sweep(now + QUIET));
+}
+
+#[test]
+fn only_the_user_who_fills_the_queue_is_refused() {
+    let now = Instant::now();
+    let (mut heavy, mut refused) = (Heavy::new(now), Vec::new());
+    assert!((0..60).all(|number| heavy.push(ANN, job(number, 9000, 1 << 20, now), true).is_empty()));
+    assert_eq!(heavy.push(ANN, job(60, 9000, 1, now), true), [60]);
+    let later = now + 2 * AGE_MAX;
+    assert_eq!(heavy.push(BOB, job(61, 500, 1, later), true), [59]);
+    assert_eq!(heavy.push(ANN, job(62, 9000, 1, later), true), [62], "her line is slow");
+    assert_eq!(heavy.pop(None, now + MS * 60_001, &mut refused).unwrap().0, [61]);
+    assert_eq!((refused.len(), heavy.len(), heavy.bytes), (59, 0, 0));
+}

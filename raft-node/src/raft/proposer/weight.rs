@@ -1,0 +1,90 @@
+//! What the proposer needs to know of a command. The leader reads it from the encoded envelope, so that it does not
+//! depend on the build of a follower that forwards the command.
+
+use quorate_state_machine::{Caller, Command, Envelope};
+use quorate_storage::block_in_place_if;
+
+use crate::raft::internal_command::INTERNAL_REQUEST_ID;
+
+/// An entry takes no more commands once it has this many rows. That is some 250 sends, or 1 MiB.
+pub(super) const ENTRY_ROWS_MAX: u32 = 8192;
+/// A command of at most this many rows is light.
+pub(super) const LIGHT_ROWS_MAX: u32 = 100;
+/// Bytes count as rows too, because they occupy the network and the disks.
+const BYTES_PER_ROW: usize = 128;
+/// Bounds the number of commands in an entry.
+const ROWS_MIN: u32 = 16;
+/// Keeps sums of rows from overflowing.
+const ROWS_MAX: u32 = 1 << 20;
+/// Decoding a longer command would hold up the other tasks of the thread.
+const BLOCKING_BYTES_MIN: usize = 256 << 10;
+
+#[derive(Clone, Copy)]
+pub(super) struct Weight {
+    pub(super) rows: u32,
+    /// Whether the command never waits among the heavy ones.
+    pub(super) is_urgent: bool,
+}
+
+impl Weight {
+    pub(super) fn of(encoded: &[u8]) -> Self {
+        let envelope = block_in_place_if(encoded.len() >= BLOCKING_BYTES_MIN, || Envelope::decode(encoded)).ok();
+        let cost = envelope.as_ref().map_or(0, |it| it.command.cost());
+        let of_bytes = u32::try_from(encoded.len() / BYTES_PER_ROW).unwrap_or(ROWS_MAX);
+        let rows = cost.saturating_add(of_bytes).clamp(ROWS_MIN, ROWS_MAX);
+        Self {
+            rows,
+            is_urgent: envelope.is_some_and(|it| is_urgent(&it, rows)),
+        }
+    }
+}
+
+fn is_urgent(envelope: &Envelope, rows: u32) -> bool {
+    match envelope.command {
+        // Waiters get a lock in the order of arrival, and `AbandonLock` must follow the request that it abandons.
+        Command::AcquireLock(_)
+        | Command::ShareLock(_)
+        | Command::RenewLock(_)
+        | Command::ReleaseLock(_)
+        | Command::AbandonLock(_)
+        | Command::DropWaiters(_) => true,
+        Command::SendMessages(_) | Command::StartStreaming(_) => false,
+        // The nodes write as root, for example to sign a user in. That must not wait for root's import.
+        _ => envelope.caller == Caller::Root && (rows <= LIGHT_ROWS_MAX || envelope.request_id == INTERNAL_REQUEST_ID),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_state_machine::{NewMessage, SendMessages, Tick};
+
+    use super::*;
+    use crate::raft::internal_command::internal_command;
+
+    #[test]
+    fn messages_and_bytes_make_a_send_heavy() {
+        let rows = |count: usize, bytes: usize| {
+            let message = NewMessage {
+                text: "x".repeat(bytes),
+                ..NewMessage::default()
+            };
+            let send = SendMessages {
+                room: "hall".into(),
+                messages: vec![message; count],
+                batch: count > 1,
+            };
+            let weight = Weight::of(&internal_command(send.into(), "test").encode());
+            assert!(!weight.is_urgent);
+            weight.rows
+        };
+        assert!(rows(1, 1000) <= LIGHT_ROWS_MAX);
+        assert!(rows(100, 1) > LIGHT_ROWS_MAX);
+        assert!(rows(16, 64 << 10) > ENTRY_ROWS_MAX);
+    }
+
+    #[test]
+    fn expiry_does_not_wait_for_an_import() {
+        let tick = internal_command(Command::Tick(Tick), INTERNAL_REQUEST_ID);
+        assert!(Weight::of(&tick.encode()).is_urgent);
+    }
+}
