@@ -4,8 +4,8 @@
 //!
 //! As soon as an entry is committed, openraft creates an empty append that tells the peer so. While entries arrive in
 //! quick succession, that append is held briefly and superseded by the next one, which carries the commit too. This
-//! saves one message and one reply per entry, on both sides. It does not delay a read at the peer, because the round of
-//! heartbeats that confirms the read also carries the commit.
+//! saves one message and one reply per entry, on both sides. It does not delay a read at the peer, because the round
+//! that confirms the read also carries the commit.
 
 use std::collections::VecDeque;
 use std::future::Future;

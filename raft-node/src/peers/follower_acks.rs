@@ -4,8 +4,8 @@
 //! openraft keeps such times too, and uses them to confirm reads. But it must infer which request a reply belongs to,
 //! because a reply names only an entry, and many appends can end at the same entry ([`super::append_stream`]). If it
 //! chose too late a request, a leader that was paused and replaced could confirm a read with an old reply from its
-//! socket. This module knows the request of each reply. As a second check, a read is answered only when these times
-//! confirm it too.
+//! socket. This module knows the request of each reply. As a second check, heartbeats confirm a read only when these
+//! times confirm it too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -91,6 +91,7 @@ async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round:
                 reads_in_flight -= served.len();
                 if Check::RoundAfterRead.is_off() {
                     served.append(&mut readers);
+                    served.extend(std::iter::from_fn(|| waiting.try_recv().ok()));
                 }
                 for reader in served {
                     // Sending fails if the reader has stopped waiting.
@@ -117,7 +118,12 @@ async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round:
         // Collect all waiting reads before the round begins. A round is valid only for reads that arrived before it.
         readers.extend(std::iter::from_fn(|| waiting.try_recv().ok()).take(QUEUE_READS_MAX));
         reads_in_flight += readers.len();
-        overlap_at = Instant::now() + OVERLAP_AFTER;
+        let pause = if Check::RoundAfterRead.is_off() {
+            timeout
+        } else {
+            OVERLAP_AFTER
+        };
+        overlap_at = Instant::now() + pause;
         let (served, confirmed) = (std::mem::take(&mut readers), round());
         rounds.push(Box::pin(async move {
             let late = "no majority confirmed the leader in time: check that most nodes are running and can reach each \
