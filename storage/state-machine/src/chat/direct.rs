@@ -11,7 +11,7 @@ use crate::chat::hiding;
 use crate::chat::rooms::{self, NewRoom};
 use crate::engine::apply::DirectRoom;
 use crate::engine::prelude::*;
-use crate::engine::version::MODERATION;
+use crate::engine::version::{MODERATION, SMALL_STEPS};
 use crate::entity::{Role, Room, RoomKind};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::names;
@@ -129,27 +129,43 @@ fn room_with<V: View + ?Sized>(
     Ok(Some(row.entity(room, &read.tail(room)?)))
 }
 
+/// Compares the numbers of rooms, at a cost that follows the smaller one. Returns false if both are large.
+fn has_fewer_rooms<V: View + ?Sized>(read: &Reader<'_, V>, one: UserId, other: UserId) -> Result<bool, Fatal> {
+    for limit in [16, 128, 1024] {
+        let of_one = read.pairs(&KeyGroup::of::<at::UserRoom>(one), limit)?.len();
+        let of_other = read.pairs(&KeyGroup::of::<at::UserRoom>(other), limit)?.len();
+        if of_one.min(of_other) < limit {
+            return Ok(of_one < of_other);
+        }
+    }
+    Ok(false)
+}
+
 fn oldest<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (user, name): (UserId, &str),
     other: &ResolvedUser,
 ) -> Result<Option<Room>, Fatal> {
-    let range = KeyGroup::of::<at::UserRoom>(user).range(read.space);
+    let mut both = [(user, name), (other.id, other.name.as_str())];
+    if read.version()? >= SMALL_STEPS && has_fewer_rooms(read, other.id, user)? {
+        both.reverse();
+    }
+    let [(listed, _), (partner, partner_name)] = both;
     let mut found: Option<RoomId> = None;
-    for (key, value) in read.view.scan(&range.start, &range.end, false, MEMBERSHIPS_ENDED_MAX)? {
+    for (key, value) in read.pairs(&KeyGroup::of::<at::UserRoom>(listed), MEMBERSHIPS_ENDED_MAX)? {
         let (at::UserRoom { room: room_name, .. }, row) = (RowKey::decode(&key)?, UserRoomRow::from_bytes(&value)?);
         let direct = read
             .room_named(room_name)?
             .filter(|found| found.room == row.room && found.kind == RoomKind::Direct);
         if direct.is_some()
             && found.is_none_or(|found| row.room < found)
-            && read.member(row.room, other.id, &other.name)?.is_some()
+            && read.member(row.room, partner, partner_name)?.is_some()
         {
             found = Some(row.room);
         }
     }
     match found {
-        Some(room) => room_with(read, room, &[(user, name), (other.id, &other.name)]),
+        Some(room) => room_with(read, room, &both),
         None => Ok(None),
     }
 }

@@ -1,11 +1,18 @@
 //! What each command costs to apply, in rows.
 
+use crate::chat::mentions::Mentions;
+use crate::chat::messages::{NewMessage, SendMessages};
 use crate::lists::commands::Command;
+use crate::matrix::EditKeyBackup;
 
 /// A command that changes one thing, with its caller, its idempotency key, the journal and the audit.
 const PLAIN: usize = 50;
+/// A frequent command that is seldom long, such as one that may tell a user's rooms of a device.
+const MEDIUM: usize = 200;
 /// A command that may do a step of larger work.
 const STEP: usize = 1000;
+/// JSON of this size takes about as long to parse as a row takes to write.
+const ROW_BYTES: usize = 256;
 
 impl Command {
     /// Estimates how many rows the command reads and writes, without looking at the state. A row takes about 2 µs.
@@ -21,11 +28,71 @@ impl Command {
                 let sum = |branch: &[Command]| branch.iter().map(Command::rows).sum::<usize>();
                 PLAIN + 5 * it.conditions.len() + sum(&it.then).max(sum(&it.otherwise))
             }
-            Command::SendMessages(it) => 25 + 5 * it.messages.len(),
+            Command::SendMessages(it) => of_send(it),
+            Command::StartStreaming(it) => 10 + of_send(&it.send),
+            Command::EditMessage(it) => of_edit(it.mentions.0.as_ref()),
+            Command::UpdateMessage(it) => of_edit(it.mentions.as_ref()),
+            Command::SendEvent(it) => PLAIN + it.estimated_rows(),
+            Command::CreateMatrixRoom(it) => {
+                MEDIUM + it.events.iter().map(|event| 30 + event.estimated_rows()).sum::<usize>()
+            }
+            Command::PutRecord(it) => PLAIN + it.value.len() / ROW_BYTES,
+            Command::PutUserGroup(it) => PLAIN + it.members.as_ref().map_or(0, Vec::len),
+            Command::SignInWithLogin(it) => MEDIUM + 30 * it.rooms.len(),
+            Command::SendToDevices(it) => PLAIN + it.messages.values().map(|to| 10 + 5 * to.len()).sum::<usize>(),
+            Command::UploadKeys(it) => MEDIUM + 2 * it.one_time.len(),
+            Command::ClaimKeys(it) => PLAIN + 8 * it.wanted.len(),
+            Command::EditKeyBackup(EditKeyBackup::PutKeys { keys, .. }) => PLAIN + 4 * keys.len(),
+            Command::TakeDeliveries(it) => MEDIUM + 2 * it.max as usize,
+            Command::SettleDeliveries(it) => PLAIN + it.acks.len() + it.nacks.len() + it.unsent.len(),
+            Command::AckDeliveries(it) => PLAIN + it.ids.len(),
+            Command::ExtendDeliveries(it) => PLAIN + it.ids.len(),
+            Command::NoteAudit(it) => PLAIN + 4 * it.notes.len(),
+            Command::ClaimIntoOutbox(it) => PLAIN + 4 * it.entries.len(),
+            Command::SettleOutbox(it) => PLAIN + 4 * it.entries.len(),
             Command::CreateRoom(it) => PLAIN + 30 * it.members.len(),
             Command::PutReceipts(it) => 20 + 15 * it.rooms.len(),
+            Command::CreateSession(_)
+            | Command::OpenSession(_)
+            | Command::OpenServiceSession(_)
+            | Command::SignInAs(_)
+            | Command::SignInWithIssuer(_)
+            | Command::SignInWithFactor(_)
+            | Command::RedeemLoginToken(_)
+            | Command::RedeemCode(_)
+            | Command::RefreshSession(_)
+            | Command::EndSession(_)
+            | Command::EndOneSession(_)
+            | Command::SetPassword(_)
+            | Command::ChangePassword(_)
+            | Command::ChangePasswordKeepingDevices(_) => MEDIUM,
+            Command::AdvanceRedactions(_) | Command::PutAppService(_) | Command::PutBridge(_) => STEP,
+            Command::DeleteUser(_) | Command::EraseUser(_) | Command::UpgradeRoom(_) | Command::Undelete(_) => 3 * STEP,
             _ if self.traits().long => STEP,
             _ => PLAIN,
         }
+    }
+}
+
+fn of_send(send: &SendMessages) -> usize {
+    let rows = |it: &NewMessage| {
+        let json_rows = it.attributes.as_ref().map_or(0, String::len) / ROW_BYTES;
+        5 + json_rows + 5 * it.files.0.len() + of_mentions(&it.mentions.0)
+    };
+    25 + send.messages.iter().map(rows).sum::<usize>()
+}
+
+fn of_mentions(mentions: &Mentions) -> usize {
+    match mentions {
+        Mentions::Users(users) => 5 * users.len(),
+        Mentions::Nobody | Mentions::Room => 0,
+    }
+}
+
+/// An edit that mentions the room marks each member who has read the message.
+fn of_edit(mentions: Option<&Mentions>) -> usize {
+    match mentions {
+        Some(Mentions::Room) => 3 * STEP,
+        mentions => PLAIN + 2 * mentions.map_or(0, of_mentions),
     }
 }

@@ -12,7 +12,7 @@ use crate::access::room_state::MatrixRow;
 use crate::chat::reactions;
 use crate::chat::receipts::ReadState;
 use crate::engine::prelude::*;
-use crate::engine::version::MATRIX;
+use crate::engine::version::{MATRIX, SMALL_STEPS};
 use crate::engine::view::Pair;
 use crate::lists::keys::Key;
 use crate::lists::migration;
@@ -22,7 +22,9 @@ use crate::lists::refusals::moderation::ModerationRefusal;
 /// With this limit, every user id fits into the specification's 255 bytes.
 pub(super) const SERVER_NAME_BYTES_MAX: usize = 100;
 /// The number of events and ids after which a step of the backfill ends.
-const STEP_WRITES_MAX: usize = 500;
+const STEP_WRITES_MAX: usize = 100;
+/// The same below [`SMALL_STEPS`].
+const LARGE_STEP_WRITES_MAX: usize = 500;
 /// The number of rows that the backfill reads at once.
 const ROWS_AT_ONCE: usize = 20;
 
@@ -124,7 +126,11 @@ pub(crate) fn continue_backfill<V: View>(context: &mut Context<'_, V>) -> Result
         return Ok(());
     };
     let mut writes = 0;
-    while writes < STEP_WRITES_MAX {
+    let writes_max = match context.version >= SMALL_STEPS {
+        true => STEP_WRITES_MAX,
+        false => LARGE_STEP_WRITES_MAX,
+    };
+    while writes < writes_max {
         let rows = next_rows(context, &task)?;
         for (key, value) in &rows {
             writes += backfill_row(context, key, value)?;

@@ -51,6 +51,11 @@ pub struct SendEvent {
 }
 
 impl SendEvent {
+    /// Estimates the rows that the content adds to the cost. Each user whom it names may get a mention or a role.
+    pub(crate) fn estimated_rows(&self) -> usize {
+        self.content.len() / 256 + 8 * self.content.matches("\"@").count()
+    }
+
     /// Creates an event that is neither state nor a redaction.
     pub fn new(room: RoomId, kind: &str, content: &Value) -> Self {
         Self {

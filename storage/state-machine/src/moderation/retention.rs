@@ -17,14 +17,14 @@ use crate::chat::uncounted::Uncounted;
 use crate::chat::{files, mentions, threads};
 use crate::engine::prelude::*;
 use crate::engine::rows::FeedRow;
-use crate::engine::version::{MODERATION, OWNERS};
+use crate::engine::version::{MODERATION, OWNERS, SMALL_STEPS};
 use crate::entity::Retention;
 use crate::lists::keys;
 
 /// The maximum number of messages that one command removes.
 const TRIMMED_MAX: u64 = 1000;
-/// A step also ends after this many mentions by id.
-const MENTION_IDS_REMOVED_MAX: usize = 10_000;
+/// From [`SMALL_STEPS`] on, a step also ends after this many mentions and files.
+const REFERENCES_REMOVED_MAX: usize = 500;
 /// The maximum number of feed events that one command checks for removal. Further events about removed messages stay
 /// stored, but are not delivered.
 const EVENTS_REMOVED_MAX: usize = 10_000;
@@ -232,7 +232,7 @@ fn remove_messages<V: View>(
 ) -> Result<(Seq, MessageRow, bool), Fatal> {
     let key_of = |seq| at::Message { room, seq }.encode(context.space);
     let rows = context.state.scan(&key_of(first), &key_of(to), false, usize::MAX)?;
-    let (mut last, mut first_rev, mut ids) = (None::<MessageRow>, None, 0);
+    let (mut last, mut first_rev, mut references) = (None::<MessageRow>, None, 0);
     let mut replies: BTreeMap<Seq, Vec<Seq>> = BTreeMap::new();
     for (key, value) in rows {
         let seq = at::Message::decode(&key)?.seq;
@@ -240,11 +240,11 @@ fn remove_messages<V: View>(
         let begins_batch = last
             .as_ref()
             .is_some_and(|last| last.head.created_rev < row.head.created_rev);
-        if begins_batch && ids >= MENTION_IDS_REMOVED_MAX {
+        if begins_batch && references >= REFERENCES_REMOVED_MAX && context.version >= SMALL_STEPS {
             to = seq;
             break;
         }
-        ids += mentions::by_id::stored(row.mentions.0.as_deref()).count();
+        references += row.files.0.len() + row.mentions.0.as_deref().map_or(0, |words| words.split(' ').count());
         if let Some(client_id) = &row.client_id {
             let sender = row.sender;
             context.delete(at::ClientId {

@@ -11,8 +11,8 @@ use crate::engine::version::UNDO;
 use crate::entity::{Role, RoomKind};
 use crate::lists::retained::{RetainedMemberRow, RetainedUserRoomRow};
 
-/// The number of memberships in one step. It is small, so that other writes do not wait long.
-const STEP_MEMBERSHIPS_MAX: usize = 500;
+/// The number of a user's memberships that return or are purged in one step, at up to 35 rows each.
+const STEP_MEMBERSHIPS_MAX: usize = 50;
 /// The number of a room's members who leave or return in one step, at about 10 and 25 rows each.
 pub(crate) const STEP_MEMBERS_MAX: usize = 200;
 

@@ -40,7 +40,7 @@ pub(crate) fn finish(world: &mut World, now_ms: u64) -> usize {
     while let Some(step) = leader_step(world, now_ms) {
         world.apply(at(now_ms), &step).response.unwrap();
         steps += 1;
-        assert!(steps < 200, "the work does not end");
+        assert!(steps < 1000, "the work does not end");
     }
     steps
 }

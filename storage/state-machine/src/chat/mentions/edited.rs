@@ -51,7 +51,7 @@ pub(crate) fn replace<V: View>(
     super::add_to_existing(context, site, message.sender, mentions);
     unaware
         .into_iter()
-        .try_for_each(|user| count_if_read(context, site, user))
+        .try_for_each(|(name, member)| count_if_read(context, site, &name, member))
 }
 
 /// Like [`EverMentionedRow::added_rev`], for a message that may have no such row.
@@ -90,13 +90,13 @@ pub(crate) fn unread<V: View + ?Sized>(
     Ok(seqs)
 }
 
-/// Records whom the message now mentions. Returns those of them who have not seen their mention by an edit.
+/// Records whom the message now mentions. Returns the members among them who have not seen their mention by an edit.
 fn record<V: View>(
     context: &mut Context<'_, V>,
     MessageLocation { room, thread, seq }: MessageLocation,
     message: &MessageRow,
     users: &[UserId],
-) -> Result<Vec<UserId>, Fatal> {
+) -> Result<Vec<(String, MemberRow)>, Fatal> {
     let (read, now) = (context.read(), Some(context.rev));
     if thread.is_none() && !is_counted(&read, (room, &read.tail(room)?), seq, message)? {
         return Ok(Vec::new());
@@ -105,19 +105,19 @@ fn record<V: View>(
     for user in mentioned_users(&read, message.mentions.0.as_deref())? {
         row.users.entry(user).or_default();
     }
-    let mut unaware = Vec::new();
+    let mut unaware: Vec<(String, MemberRow)> = Vec::new();
     for &user in users {
         row.users.entry(user).or_insert(now);
         if user != message.sender
             && (row.added_rev(user) == now || read.row(at::EditMention { room, user, seq })?.is_some())
         {
-            unaware.push(user);
+            let name = read.name_of(user)?.unwrap_or_default();
+            unaware.extend(read.member(room, user, &name)?.map(|member| (name, member)));
         }
     }
     if row.added_rev(UserId::ROOT) == now && read.tail(room)?.members <= ROOM_MEMBERS_MAX as u64 {
-        let group = KeyGroup::of::<at::Member>(room);
-        unaware = read.map_group(&group, ROOM_MEMBERS_MAX, |_, member: MemberRow| Ok(member.user))?;
-        unaware.retain(|user| *user != message.sender && row.added_rev(*user) == now);
+        unaware = read.named_members(room, None, ROOM_MEMBERS_MAX)?;
+        unaware.retain(|(_, member)| member.user != message.sender && row.added_rev(member.user) == now);
     }
     context.put(at::EverMentioned { room, seq }, &row);
     Ok(unaware)
@@ -127,21 +127,19 @@ fn record<V: View>(
 fn count_if_read<V: View>(
     context: &mut Context<'_, V>,
     MessageLocation { room, thread, seq }: MessageLocation,
-    user: UserId,
+    name: &str,
+    mut member: MemberRow,
 ) -> Result<(), Fatal> {
-    let read = context.read();
-    let name = read.name_of(user)?.unwrap_or_default();
-    let Some(mut member) = read.member(room, user, &name)? else {
-        return Ok(());
-    };
+    let (read, user) = (context.read(), member.user);
     let mut through = ReadState::of(&read.tail(room)?, &member).read;
     if let Some(thread) = thread {
         let receipt = read.row(at::ThreadRead { room, user, thread })?.unwrap_or_default();
         through = through.min(receipt.seq.max(member.joined_seq));
     }
     if seq <= through && History::of_member(&read, user, room)?.has_message(seq) {
-        member.has_edit_mentions = Since(true);
-        context.update_member(room, &name, &member)?;
+        if !std::mem::replace(&mut member.has_edit_mentions.0, true) {
+            context.update_member(room, name, &member)?;
+        }
         context.put(at::EditMention { room, user, seq }, &EditMentionRow {});
     }
     Ok(())
