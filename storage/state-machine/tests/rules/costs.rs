@@ -1,6 +1,8 @@
 //! Tests that the number of rows that an operation reads and writes does not grow with the size of the room.
 
+mod every_command;
 mod live_feed;
+mod many_rooms;
 mod unread;
 
 use std::cell::Cell;

@@ -29,10 +29,10 @@ const CLOCK_JUMPS_MS: [u64; 5] = [1000, 61_000, 3_600_000, 86_400_000, 400 * 86_
 type Step = (EntryMeta, Envelope);
 
 /// The state in which the command `chapter[at]` succeeded.
-struct Start<'a> {
-    world: World,
-    chapter: &'a [Step],
-    at: usize,
+pub(crate) struct Start<'a> {
+    pub(crate) world: World,
+    pub(crate) chapter: &'a [Step],
+    pub(crate) at: usize,
 }
 
 /// The starts for each kind of command.
@@ -82,7 +82,7 @@ fn random_commands_of_every_kind_cause_no_panic() {
 }
 
 /// Returns the chapters of the recorded log for this cluster version.
-fn chapters(version: u32) -> Vec<Vec<Step>> {
+pub(crate) fn chapters(version: u32) -> Vec<Vec<Step>> {
     let mut recorded = recorded::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recorded"));
     recorded.retain(|(name, _)| name != LARGE_CHAPTER);
     let chapter = |(_, entries): (_, Vec<Entry>)| {
@@ -98,7 +98,7 @@ fn chapters(version: u32) -> Vec<Vec<Step>> {
     recorded.into_iter().map(chapter).collect()
 }
 
-fn find_starts(chapters: &[Vec<Step>]) -> Starts<'_> {
+pub(crate) fn find_starts(chapters: &[Vec<Step>]) -> Starts<'_> {
     let mut starts = Starts::new();
     for chapter in chapters {
         let mut now = World::default();

@@ -1,0 +1,124 @@
+//! Counts the rows of every command at two sizes of state, and holds them against `Command::cost`.
+//!
+//! Each command is taken from the recorded log, with the state in which it succeeded. That state then grows around its
+//! users and rooms. So a new command needs nothing here, unless its work grows.
+
+use std::cmp::Reverse;
+use std::ops::Range;
+
+use quorate_state_machine::engine::keys::Key;
+use quorate_state_machine::{
+    Caller, Command, CreateRoom, EntryMeta, Envelope, ListUsers, Overlay, PutMember, RoomKind, VERSION_MAX, apply,
+};
+
+use super::Counting;
+use crate::no_panic::{Start, chapters, find_starts};
+use crate::scripts::envelope;
+use crate::world::{World, create_user, root, send_text};
+
+/// A command may take this many times its estimate.
+const TOLERANCE: usize = 4;
+
+/// The commands whose work grows up to a step or a limit: see docs/adr/0043-bounded-apply.md.
+const GROWING: &[&str] = &[
+    // With the rooms of a user.
+    "UpdateUser UpdateUserFlags SetAvatarUri DeleteFile DeleteUser EraseUser OpenDirect",
+    // The same, because they can add or delete a device, or change keys.
+    "CreateSession OpenSession OpenServiceSession SignInAs SignInWithIssuer SignInWithLogin SignInWithFactor",
+    "RedeemLoginToken RedeemCode RefreshSession EndSession EndOneSession EndLogins Approve PutAppService PutBridge",
+    "SetPassword ChangePassword EditDevices UploadKeys PutSigningKeys AddSignatures",
+    // With the members of a room.
+    "DeleteRoom Undelete",
+    // With the store.
+    "RaiseVersion EnableMatrix ContinueCleanup PrepareDiskErasure TrimRoom AdvanceRedactions SuspendUser TakeDeliveries",
+];
+
+#[test]
+fn no_command_outgrows_its_cost() {
+    let is_long = std::env::var_os("QUORATE_TEST_LONG").is_some();
+    let sizes = if is_long { [70, 140] } else { [1, 6] };
+    let (chapters, mut offenders) = (chapters(VERSION_MAX), Vec::new());
+    let mut starts = find_starts(&chapters);
+    let bus = (0..sizes[1]).map(|n| [format!("put-record c more{n} 1"), format!("lock more{n} a")]);
+    let bus: Vec<[Envelope; 2]> = bus.map(|lines| lines.map(|line| envelope(&line))).collect();
+    for &name in Command::NAMES {
+        // Take the heaviest example that still succeeds in the larger states.
+        let mut examples = starts.remove(name).unwrap_or_default();
+        examples.sort_by_cached_key(|it| Reverse(rows(&it.world, it.chapter[it.at].0, &it.chapter[it.at].1)));
+        let Some((cost, [small, large])) = examples.iter().find_map(|it| measure(it, sizes, &bus)) else {
+            offenders.push(format!(
+                "{name}: the recorded log has no example that succeeds at both sizes"
+            ));
+            continue;
+        };
+        let may_grow = GROWING.iter().flat_map(|names| names.split(' ')).any(|it| it == name);
+        let grows = large >= small + (sizes[1] - sizes[0]);
+        if (grows && !may_grow) || large.max(small) > TOLERANCE * cost {
+            offenders.push(format!("{name}: {small} and {large} rows, at a cost of {cost}"));
+        }
+    }
+    assert!(
+        offenders.is_empty(),
+        "at the sizes {sizes:?}, these commands grow or exceed their estimate in lists/costs.rs:\n{}",
+        offenders.join("\n")
+    );
+}
+
+/// Returns how many rows a command reads and writes, or `None` if it is refused or only replayed.
+pub(super) fn rows(world: &World, meta: EntryMeta, command: &Envelope) -> Option<usize> {
+    let view = Counting::new(world);
+    let mut state = Overlay::new(&view);
+    let outcome = apply(&mut state, meta, command.clone()).unwrap();
+    let rows = state.into_changes().len() + view.gets.get() + view.scans.get() + view.pairs.get();
+    (outcome.response.is_ok() && !outcome.replayed).then_some(rows)
+}
+
+/// Returns the estimate, and the rows at both sizes.
+fn measure(start: &Start<'_>, [small, large]: [usize; 2], bus: &[[Envelope; 2]]) -> Option<(usize, [usize; 2])> {
+    let (mut world, (meta, command)) = (start.world.clone(), &start.chapter[start.at]);
+    let mut rows_with = |numbers: Range<usize>| {
+        let more = [more_chat(&start.world, numbers.clone()), bus[numbers].concat()].concat();
+        // Some are refused, such as a third member of a direct room.
+        let outcomes = world.entry(*meta, &more);
+        let accepted = outcomes.iter().filter(|it| it.response.is_ok()).count();
+        rows(&world, *meta, command).filter(|_| 2 * accepted >= more.len())
+    };
+    Some((
+        command.command.cost() as usize,
+        [rows_with(0..small)?, rows_with(small..large)?],
+    ))
+}
+
+/// For each number, gives the first users another room, and the first rooms another member and another message.
+fn more_chat(world: &World, numbers: Range<usize>) -> Vec<Envelope> {
+    let users = world
+        .query(Caller::Root, ListUsers { after: None, limit: 5 })
+        .answer
+        .unwrap()
+        .items;
+    let (view, mut rooms, mut commands) = (world.memory.snapshot(), Vec::new(), Vec::<Envelope>::new());
+    for (key, _) in view.iter() {
+        if let Some((_, Key::RoomName(it))) = Key::decode(key) {
+            rooms.push(it.name.to_owned());
+        }
+    }
+    for name in numbers.map(|n| format!("more{n}")) {
+        let room = CreateRoom {
+            room: name.clone(),
+            kind: RoomKind::Group,
+            title: None,
+            members: users.iter().map(|it| it.user.clone()).collect(),
+            attributes: None,
+        };
+        commands.extend([create_user(&name), root(room.into())]);
+        for room in rooms.iter().take(3) {
+            let join = PutMember {
+                room: room.clone(),
+                user: name.clone(),
+                role: None,
+            };
+            commands.extend([root(join.into()), send_text(room, "more")]);
+        }
+    }
+    commands
+}

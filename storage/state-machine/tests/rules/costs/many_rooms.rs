@@ -1,0 +1,141 @@
+//! Tests the changes of a user who is in more rooms than one step reaches.
+
+use quorate_state_machine::engine::keys::Key;
+use quorate_state_machine::matrix::{ReadMatrix, Snapshot};
+use quorate_state_machine::{
+    Caller, EntryMeta, Envelope, EventBody, ListMembers, Member, Revision, SpaceId, disk_erasure,
+};
+
+use super::every_command::rows;
+use crate::bus::{count, run};
+use crate::moderation::{finish, leader_step};
+use crate::scripts::envelope;
+use crate::scripts::runner::Runner;
+use crate::world::World;
+
+fn apply_lines(world: &mut World, lines: &[&str]) {
+    for line in lines {
+        run(world, 0, line).response.unwrap();
+    }
+}
+
+fn world_with(first: &[&str], rooms: usize) -> World {
+    let mut world = World::default();
+    apply_lines(
+        &mut world,
+        &[
+            "raise-version 6",
+            "create-user ada password_hash=hash",
+            "create-user ben",
+        ],
+    );
+    apply_lines(&mut world, first);
+    for n in 0..rooms {
+        apply_lines(&mut world, &[&format!("@ada create-room a{n} group")]);
+    }
+    finish(&mut world, 0);
+    world
+}
+
+/// Applies a command that must be no larger than a step, and returns the revision after it.
+fn apply_small(world: &mut World, command: &Envelope) -> Revision {
+    let rows = rows(world, EntryMeta::default(), command).unwrap();
+    assert!(rows < 1500, "{rows} rows for {command:?}");
+    world.apply(EntryMeta::default(), command).revision
+}
+
+fn finish_in_small_steps(world: &mut World) {
+    for _ in 0..10 {
+        let Some(step) = leader_step(world, 0) else { return };
+        apply_small(world, &step);
+    }
+    panic!("the work does not end");
+}
+
+/// Reads the members in pages of one.
+fn members(world: &World, room: &str) -> Vec<Member> {
+    let (mut members, mut after) = (Vec::<Member>::new(), None);
+    loop {
+        let room = room.to_owned();
+        let page = world
+            .query(Caller::Root, ListMembers { room, after, limit: 1 })
+            .answer
+            .unwrap();
+        members.extend(page.items);
+        after = page.next;
+        if after.is_none() {
+            return members;
+        }
+    }
+}
+
+#[test]
+fn a_new_name_holds_at_once_in_the_rooms_that_wait_for_their_step() {
+    let rooms = [
+        "@ben create-room y group members=ada",
+        "@ben create-room z group members=ada",
+        "@ben direct ada",
+    ];
+    let mut world = world_with(&rooms, 70);
+    let stored = |world: &World, name: &str| count(world, |key| matches!(key, Key::Member(it) if it.user == name));
+    apply_small(&mut world, &envelope("update-user ada name=eva"));
+    apply_small(&mut world, &envelope("update-user eva name=zoe"));
+    assert_eq!(stored(&world, "ada"), 9);
+    assert!(!disk_erasure::is_deleting(&world.memory, SpaceId::MAIN).unwrap());
+    let meanwhile = [
+        "@zoe send z hello",
+        "@zoe mute z",
+        "@zoe remove-member direct:1:2 zoe",
+        "@ben send direct:1:2 hello",
+    ];
+    apply_lines(&mut world, &meanwhile);
+    assert_eq!([stored(&world, "ada"), stored(&world, "zoe")], [8, 65]);
+    let listed = members(&world, "z");
+    assert_eq!(listed.iter().map(|it| &*it.user).collect::<Vec<_>>(), ["ben", "zoe"]);
+
+    let events = run(&mut world, 0, "@ben remove-member y zoe").events;
+    assert!(matches!(events[0].body, EventBody::Renamed { .. }) && events.len() == 2);
+
+    let mut deleted = world.clone();
+    apply_lines(&mut deleted, &["delete-user zoe"]);
+    finish(&mut deleted, 0);
+    assert_eq!([stored(&deleted, "ada"), stored(&deleted, "zoe")], [0, 0]);
+
+    finish_in_small_steps(&mut world);
+    assert_eq!([stored(&world, "ada"), stored(&world, "zoe")], [0, 72]);
+    assert_eq!(members(&world, "z"), listed);
+}
+
+#[test]
+fn a_new_profile_and_a_new_device_reach_the_last_room() {
+    let mut world = world_with(&["matrix-enable x"], 130);
+    let shared = [
+        r#"@ada matrix-create {"users":{"@ada:x":100}}"#,
+        "@ada matrix-member 131 @ben:x invite",
+        "@ben matrix-member 131 @ben:x join",
+    ];
+    apply_lines(&mut world, &shared);
+    apply_small(&mut world, &envelope("update-user ada display_name=Countess"));
+    finish_in_small_steps(&mut world);
+    let mut runner = Runner::default();
+    runner.world.clone_from(&world);
+    assert!(runner.line("@ben matrix-get-state 131").concat().contains("Countess"));
+
+    let changed = |world: &World, since: Revision| {
+        let read = |state: &Snapshot<'_>| Ok(state.device_lists(since, &state.changed_rooms(since, None)?)?.changed);
+        world
+            .query(Caller::User("ben".to_owned()), ReadMatrix::new(true, read))
+            .answer
+            .unwrap()
+    };
+    for line in [
+        r#"sign-in ada 1 device="Matrix A""#,
+        r#"sign-in ada 2 device="Matrix B""#,
+    ] {
+        let rev = apply_small(&mut world, &envelope(line));
+        assert_eq!(changed(&world, Revision(rev.0 - 1)), ["@ada:x"]);
+        finish_in_small_steps(&mut world);
+        assert_eq!(changed(&world, rev), ["@ada:x"]);
+        assert_eq!(count(&world, |key| matches!(key, Key::KeyChange(_))), 1);
+    }
+}
