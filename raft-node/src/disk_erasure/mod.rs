@@ -15,7 +15,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use prometheus::Registry;
+use prometheus::{IntCounter, Registry};
 use quorate_state_machine::disk_erasure::{self, DiskErasure};
 use quorate_state_machine::{Revision, SpaceId};
 use quorate_storage::block_in_place;
@@ -43,6 +43,7 @@ pub(crate) struct Eraser {
     within: Duration,
     /// Cancelled when the process is about to exit and needs no more syncs of the state.
     exiting: CancellationToken,
+    rewritten_bytes: IntCounter,
 }
 
 impl Eraser {
@@ -69,6 +70,10 @@ impl Eraser {
             dir,
             within,
             exiting: exiting.clone(),
+            rewritten_bytes: registry.counter(
+                "quorate_disk_erasure_rewritten_bytes_total",
+                "The size of the state's tables that erasures have rewritten.",
+            )?,
         });
         core.spawn("scheduling erasures", eraser.clone().keep_schedule(overdue));
         core.spawn("expiring old data", eraser.clone().expire_aside());
@@ -92,7 +97,7 @@ impl Eraser {
         while let Some(request) = self.next_poll().await {
             let finished = Revision(self.core.finished_erasure());
             if request.prepared > finished && self.may_start(&request, finished) {
-                let erase = self.erase(request.prepared, self.waits_end(&request));
+                let erase = self.erase(request.prepared, request.is_scheduled, self.waits_end(&request));
                 let erased = self.core.stopping.run_until_cancelled(erase).await;
                 if let Some(Err(error)) = erased {
                     tracing::info!(%error, "the erasure of deleted data was interrupted and will start again");
@@ -103,13 +108,13 @@ impl Eraser {
     }
 
     /// Carries out a request. After a crash the node starts it again, because only the end is recorded.
-    async fn erase(&self, request: Revision, waits_end: Instant) -> io::Result<()> {
+    async fn erase(&self, request: Revision, is_scheduled: bool, waits_end: Instant) -> io::Result<()> {
         tracing::info!(%request, "erasing deleted data from the disk");
         let (request, installed) = (request.0, self.core.installed_index());
         let aside = || async { block_in_place(|| self.dir.erase_aside(request)) };
         self.step("removing the data that a repair has set aside", aside)
             .await?;
-        self.run_steps(waits_end).await?;
+        self.run_steps(is_scheduled, waits_end).await?;
         let store = || {
             let dir = self.dir.clone();
             run_blocking_io(move || dir.store_erased(request, installed))

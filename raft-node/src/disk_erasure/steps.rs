@@ -24,8 +24,9 @@ const LATER_STEPS_BYTES: u64 = 16 << 20;
 const RECENT_UPLOADS_WAIT_MAX: Duration = Duration::from_secs(60);
 
 impl Eraser {
-    pub(super) async fn run_steps(&self, waits_end: Instant) -> io::Result<()> {
-        self.step("rewriting the state", || self.erase_state()).await?;
+    pub(super) async fn run_steps(&self, is_scheduled: bool, waits_end: Instant) -> io::Result<()> {
+        self.step("rewriting the state", || self.erase_state(is_scheduled))
+            .await?;
         let copies = "waiting for earlier backups and snapshot transfers";
         self.step(copies, || self.erase_checkpoints(waits_end)).await?;
         if let Some(files) = self.core.file_storage() {
@@ -71,7 +72,8 @@ impl Eraser {
         }
     }
 
-    async fn erase_state(&self) -> io::Result<()> {
+    /// An admin's request rewrites all tables. A scheduled one may have to, so it needs the same space.
+    async fn erase_state(&self, is_scheduled: bool) -> io::Result<()> {
         // The old tables may stay until the end, because a snapshot has links to them. A full disk would stop the node.
         let bytes = block_in_place(|| self.core.state.stats().disk_bytes);
         if !self.core.disk.has_room_for(bytes) && !self.core.erasure_may_use_reserve(2 * bytes + LATER_STEPS_BYTES) {
@@ -80,7 +82,11 @@ impl Eraser {
             )));
         }
         let (state, exiting) = (self.core.state.clone(), self.exiting.clone());
-        tokio::task::spawn_blocking(move || state.erase_deleted(&|| exiting.is_cancelled())).await?
+        let scratch = is_scheduled.then(|| self.core.incoming_dir.join("erasure"));
+        let erase = move || state.erase(scratch.as_deref(), &|| exiting.is_cancelled());
+        let rewritten = tokio::task::spawn_blocking(erase).await??;
+        self.rewritten_bytes.inc_by(rewritten);
+        Ok(())
     }
 
     /// Waits until all present copies of the state are gone: snapshots, incoming snapshots, and checkpoints for backups.

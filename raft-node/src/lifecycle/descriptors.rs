@@ -3,6 +3,7 @@
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use quorate_api::Limits;
+use quorate_storage::state::extra_open_tables;
 
 /// Descriptors reserved for the node itself: some 800 connections from and to peers, 784 RocksDB files, a snapshot transfer, DNS
 /// look-ups, a few hundred files of the search index, and sockets that are being refused.
@@ -15,9 +16,10 @@ const TRANSFERS_MIN: usize = 4;
 /// warns.
 pub(crate) fn fit_limits(limits: &mut Limits) {
     let Some(limit) = raise_or_warn() else { return };
-    let wanted = required_limit(limits);
+    let tables = extra_open_tables(limit);
+    let wanted = required_limit(limits) + tables;
     if limit < wanted {
-        shrink(limits, limit);
+        shrink(limits, limit - tables);
         tracing::warn!(
             limit,
             wanted,

@@ -13,6 +13,7 @@
 mod erasure;
 mod hashing;
 
+use std::collections::BTreeSet;
 use std::fs::DirEntry;
 use std::io;
 use std::os::unix::fs::MetadataExt;
@@ -86,6 +87,8 @@ struct Generation {
     deleted: Mutex<DeletedRanges>,
     /// The search for the ranges that were deleted earlier. Only `reclaim` locks it.
     deleted_earlier: Mutex<EmptyRangeSearch>,
+    /// The numbers of the tables that need not be examined again. Only an erasure locks it.
+    clean_tables: Mutex<BTreeSet<u64>>,
     removal: Removal,
 }
 
@@ -457,6 +460,7 @@ impl Generation {
             durable: Mutex::new(durable),
             deleted: Mutex::default(),
             deleted_earlier: Mutex::new(EmptyRangeSearch::new()),
+            clean_tables: Mutex::default(),
             removal: Removal {
                 dir,
                 replaced: AtomicBool::new(false),

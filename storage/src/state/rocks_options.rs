@@ -21,6 +21,17 @@ pub(super) const RANGES_IN_MEMORY_MAX: usize = 500;
 /// an erasure has to reach it: the MANIFEST has the first and last key of each table, also of deleted tables.
 pub(super) const MANIFEST_BYTES: usize = 128 << 10;
 
+pub(super) const BLOCK_BYTES: usize = 16 << 10;
+
+/// With more tables, an erasure rewrites the whole state, which joins the small ones.
+pub(super) const TABLES_MAX: u64 = 16_384;
+
+/// Returns the size of new tables. They are small, because an erasure rewrites a whole table for one deleted row, and
+/// deleting a large file holds up the log's syncs. They grow with the state, so that there are not too many.
+pub(super) fn table_bytes(state_dir: &Path) -> u64 {
+    (small_file::tree_bytes(state_dir) / (TABLES_MAX / 4)).max(2 << 20)
+}
+
 pub(super) fn read_options() -> ReadOptions {
     let mut options = ReadOptions::default();
     options.set_verify_checksums(true);
@@ -45,7 +56,7 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     tables.set_pin_top_level_index_and_filter(true);
     // With this block size, one page of a room's message history fits into one or two blocks, and zstd has enough data
     // to compress well.
-    tables.set_block_size(16 << 10);
+    tables.set_block_size(BLOCK_BYTES);
 
     // The `rocksdb` crate has no setter for these options, so they are passed as a string.
     let mut db = base_options()
@@ -68,10 +79,7 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     db.set_compaction_readahead_size(512 << 10);
     // Otherwise the last reader of an old table or memtable deletes it, on a thread that serves requests.
     db.set_avoid_unnecessary_blocking_io(true);
-    // Deleting a large file holds up the log's syncs, and a compaction rewrites whole tables for a few new rows. Deeper
-    // levels change rarely, and have larger tables so that there are not too many.
-    db.set_target_file_size_base(8 << 20);
-    db.set_target_file_size_multiplier(2);
+    db.set_target_file_size_base(table_bytes(state_dir));
     // One memtable being filled, one being flushed, and two for a slow disk.
     db.set_max_write_buffer_number(4);
     db.set_max_background_jobs(options.background_jobs);
@@ -83,10 +91,8 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     db.set_level_zero_stop_writes_trigger(files(throttle::STOP_AT));
     db.set_compaction_filter_factory(ThrottleFactory(load.clone()));
     db.set_max_open_files(open_tables_max());
-    // RocksDB counts the size of deleted ranges when it chooses compactions, so deleting a few hundred MiB frees the
-    // space soon. Smaller deletions could keep their space forever in a store with few writes. So tables that are a day
-    // old and not on the last level are compacted downwards, which drops the deleted rows.
-    db.set_ttl(24 * 3600);
+    // Erasures drop the deleted rows. Moving tables down by their age would rewrite the history of every active room.
+    db.set_ttl(0);
     // Disable periodic compactions. When a compaction filter is set, RocksDB passes all rows through it once a month,
     // so that it can drop old ones. Our filter drops none.
     db.set_periodic_compaction_seconds(0);
@@ -97,7 +103,13 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
 /// for the log and the peers.
 fn open_tables_max() -> i32 {
     let limit = getrlimit(Resource::RLIMIT_NOFILE).map_or(u64::MAX, |(soft, _)| soft);
-    i32::try_from(limit / 4).unwrap_or(i32::MAX).min(512)
+    i32::try_from((limit / 4).min(512) + extra_open_tables(limit)).expect("a small number")
+}
+
+/// Returns how many tables the state keeps open beyond its usual 512, if the process may open `limit` files.
+#[doc(hidden)]
+pub fn extra_open_tables(limit: u64) -> u64 {
+    (limit.saturating_sub(32_768) / 4).min(TABLES_MAX / 2)
 }
 
 /// Returns the options for a copy that is opened once to inspect its contents.

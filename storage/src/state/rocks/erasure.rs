@@ -1,12 +1,17 @@
-//! Removes deleted and overwritten rows from the state's files, by rewriting all tables and the MANIFEST.
+//! Removes deleted and overwritten rows from the state's files, by rewriting tables and the MANIFEST.
 //!
 //! The other files have no keys or values: the write-ahead log is off, and RocksDB's text log has only warnings.
 
+mod raw;
+mod selective;
+
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 
@@ -15,12 +20,14 @@ use rocksdb::{BottommostLevelCompaction, CompactOptions, WriteBatch};
 use super::{Generation, RocksState};
 use crate::small_file;
 use crate::state::pointer::is_generation;
-use crate::state::rocks_options::MANIFEST_BYTES;
+use crate::state::rocks_options::{MANIFEST_BYTES, table_bytes};
 use crate::state::{StateStore, stall};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The longest pause between two flushes that make RocksDB delete its obsolete files.
 const FLUSH_PAUSE_MAX: Duration = Duration::from_secs(5);
+/// About what the MANIFEST takes for a table.
+const MANIFEST_BYTES_PER_TABLE: usize = 100;
 
 impl RocksState {
     /// Removes from the state's files all rows that were deleted or overwritten before the call. Checkpoints keep their
@@ -29,16 +36,43 @@ impl RocksState {
     /// Fails with `Interrupted` if a snapshot is installed meanwhile, or if `is_exiting` returns true. In the latter
     /// case the state can no longer be synced.
     pub fn erase_deleted(&self, is_exiting: &dyn Fn() -> bool) -> io::Result<()> {
+        self.erase(None, is_exiting).map(drop)
+    }
+
+    /// Like [`Self::erase_deleted`], and returns the size of the tables that were rewritten. With `scratch`, it rewrites
+    /// only what holds deleted data. That is a path for checkpoints, which the caller removes after a crash.
+    #[doc(hidden)]
+    pub fn erase(&self, scratch: Option<&Path>, is_exiting: &dyn Fn() -> bool) -> io::Result<u64> {
+        self.erase_into(table_bytes(&self.shared.state_dir), scratch, is_exiting)
+    }
+
+    fn erase_into(&self, table_bytes: u64, scratch: Option<&Path>, is_exiting: &dyn Fn() -> bool) -> io::Result<u64> {
         let current = self.current();
+        // The state may have grown since it was opened.
+        let size = table_bytes.to_string();
+        current
+            .db
+            .set_options(&[("target_file_size_base", size.as_str())])
+            .map_err(io::Error::other)?;
         let erasure = Erasure {
             state: self,
             current: &current,
             is_exiting,
+            rewritten_bytes: Cell::new(0),
         };
         erasure.wait_for_readers()?;
-        erasure.rewrite_tables()?;
+        match scratch.map(|scratch| erasure.clean_tables(scratch, table_bytes)) {
+            Some(Ok(())) => {}
+            Some(Err(error)) => {
+                erasure.check_interruption()?;
+                tracing::info!(reason = %error, "this erasure rewrites the whole state");
+                erasure.rewrite_tables()?;
+            }
+            None => erasure.rewrite_tables()?,
+        }
         erasure.wait_for_readers()?;
-        erasure.remove_old_files()
+        erasure.remove_old_files()?;
+        Ok(erasure.rewritten_bytes.get())
     }
 
     /// Like [`Self::erase_deleted`], but the compaction does not pause for the node's requests.
@@ -53,6 +87,7 @@ struct Erasure<'a> {
     state: &'a RocksState,
     current: &'a Generation,
     is_exiting: &'a dyn Fn() -> bool,
+    rewritten_bytes: Cell<u64>,
 }
 
 impl Erasure<'_> {
@@ -90,21 +125,41 @@ impl Erasure<'_> {
     /// Compacts all levels into the last one, and rewrites that.
     fn compact(&self) -> io::Result<()> {
         let db = &self.current.db;
-        thread::scope(|scope| {
-            let compaction = thread::Builder::new().name("state-erasure".to_owned());
-            let compaction = compaction.spawn_scoped(scope, || {
-                let mut options = CompactOptions::default();
-                // An exclusive compaction would block the compactions that follow flushes, which would stall writes.
-                options.set_exclusive_manual_compaction(false);
-                options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
-                db.compact_range_opt(None::<&[u8]>, None::<&[u8]>, &options);
-            })?;
-            while !compaction.is_finished() {
-                self.pause(POLL_INTERVAL)
-                    .inspect_err(|_| db.cancel_all_background_work(true))?;
-            }
+        self.compacting(|| {
+            let mut options = CompactOptions::default();
+            // An exclusive compaction would block the compactions that follow flushes, which would stall writes.
+            options.set_exclusive_manual_compaction(false);
+            options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
+            db.compact_range_opt(None::<&[u8]>, None::<&[u8]>, &options);
             Ok(())
         })
+    }
+
+    /// Runs compactions on another thread, so that they can be interrupted. Counts the tables that go meanwhile.
+    fn compacting<T: Send>(&self, work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
+        let db = &self.current.db;
+        let before = selective::list(db)?;
+        let (sender, receiver) = mpsc::sync_channel::<io::Result<T>>(1);
+        let result = thread::scope(|scope| -> io::Result<T> {
+            let compaction = thread::Builder::new().name("state-erasure".to_owned());
+            compaction.spawn_scoped(scope, move || {
+                crate::lower_thread_priority();
+                drop(sender.send(work()));
+            })?;
+            loop {
+                self.check_interruption()
+                    .inspect_err(|_| db.cancel_all_background_work(true))?;
+                match receiver.recv_timeout(POLL_INTERVAL) {
+                    Err(RecvTimeoutError::Timeout) => {}
+                    ended => return ended.map_err(io::Error::other)?,
+                }
+            }
+        })?;
+        let left: BTreeSet<u64> = selective::list(db)?.iter().map(|table| table.number).collect();
+        let gone = before.iter().filter(|table| !left.contains(&table.number));
+        let bytes: u64 = gone.map(|table| table.bytes).sum();
+        self.rewritten_bytes.set(self.rewritten_bytes.get() + bytes);
+        Ok(result)
     }
 
     /// Waits until the current MANIFEST, the obsolete tables and the states that snapshots have replaced are deleted.
@@ -127,7 +182,7 @@ impl Erasure<'_> {
             if old.is_empty() {
                 return small_file::sync_dir(dir).and_then(|()| small_file::sync_dir(state_dir));
             }
-            self.grow_manifest()?;
+            self.grow_manifest(live.len())?;
             self.pause(pause)?;
             pause = FLUSH_PAUSE_MAX.min(pause + POLL_INTERVAL);
         }
@@ -135,10 +190,10 @@ impl Erasure<'_> {
 
     /// Flushes the tombstone of a long, reserved key, which the MANIFEST records as the first key of the new table.
     /// RocksDB's binding has no other way to start a new MANIFEST. A flush also deletes the obsolete files.
-    fn grow_manifest(&self) -> io::Result<()> {
+    fn grow_manifest(&self, tables: usize) -> io::Result<()> {
         let batch = || {
             let mut batch = WriteBatch::default();
-            batch.delete(vec![0; MANIFEST_BYTES / 2]);
+            batch.delete(vec![0; MANIFEST_BYTES / 2 + tables * MANIFEST_BYTES_PER_TABLE]);
             batch
         };
         // Other writes must be able to predict their sequence numbers.
@@ -166,10 +221,15 @@ impl Erasure<'_> {
 
     fn pause(&self, time: Duration) -> io::Result<()> {
         for _ in 0..time.as_millis().div_ceil(POLL_INTERVAL.as_millis()) {
-            if (self.is_exiting)() || self.current.removal.replaced.load(Ordering::Acquire) {
-                return Err(io::ErrorKind::Interrupted.into());
-            }
+            self.check_interruption()?;
             thread::sleep(POLL_INTERVAL);
+        }
+        Ok(())
+    }
+
+    fn check_interruption(&self) -> io::Result<()> {
+        if (self.is_exiting)() || self.current.removal.replaced.load(Ordering::Acquire) {
+            return Err(io::ErrorKind::Interrupted.into());
         }
         Ok(())
     }
@@ -180,52 +240,4 @@ fn paths_in(dir: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::cell::RefCell;
-
-    use quorate_state_machine::Change;
-
-    use super::*;
-    use crate::state::StateOptions;
-    use crate::state::tests::{applied, no_failure, put};
-    use crate::tests::files_with;
-
-    /// The state is small, so its tables are not compressed.
-    #[test]
-    fn deleted_rows_leave_the_tables_and_the_manifest_although_a_reader_saw_them() {
-        let dir = tempfile::tempdir().unwrap();
-        let open = || RocksState::open(dir.path(), StateOptions::default(), no_failure()).unwrap();
-        let state = open();
-        let mut rows = vec![put("kept", "SECRET value"), put("zz SECRET key", "")];
-        rows.extend((0..200).map(|number| put(&format!("range {number}"), "SECRET in a range")));
-        state.write(rows, &applied(1)).unwrap();
-        state.erase_deleted(&|| false).unwrap();
-        let reader = RefCell::new(Some(state.hash_later()));
-        let deletions = vec![
-            Change::DeleteRange {
-                from: "range".into(),
-                to: "rangf".into(),
-            },
-            Change::Delete {
-                key: "zz SECRET key".into(),
-            },
-            put("kept", "new value"),
-        ];
-        state.write(deletions, &applied(2)).unwrap();
-        let (hash, found) = (state.state_hash().unwrap(), files_with(dir.path(), "SECRET").join(" "));
-        assert!(found.contains("MANIFEST") && found.contains(".sst"), "{found}");
-
-        // The reader ends during the tenth pause of the erasure.
-        let pauses = RefCell::new(0..10);
-        let end_reader = || {
-            if pauses.borrow_mut().next().is_none() {
-                drop(reader.take());
-            }
-            false
-        };
-        state.erase_deleted(&end_reader).unwrap();
-        assert_eq!(files_with(dir.path(), "SECRET"), [""; 0]);
-        drop((reader, state));
-        assert_eq!(open().state_hash().unwrap(), hash);
-    }
-}
+mod tests;

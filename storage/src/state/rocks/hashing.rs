@@ -62,7 +62,7 @@ impl RocksState {
         Ok(hash.finish())
     }
 
-    fn pause(&self, worked: Duration, is_cancelled: &AtomicBool) -> Result<(), Fatal> {
+    pub(super) fn pause(&self, worked: Duration, is_cancelled: &AtomicBool) -> Result<(), Fatal> {
         if is_cancelled.load(Ordering::Relaxed) {
             return Err(Fatal::Io("the hashing of the state was cancelled".to_owned()));
         }

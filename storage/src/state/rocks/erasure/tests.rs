@@ -1,0 +1,194 @@
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
+use quorate_state_machine::Change;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+use super::*;
+use crate::state::StateOptions;
+use crate::state::tests::{applied, no_failure, put};
+use crate::tests::files_with;
+
+/// The state is small, so its tables are not compressed.
+#[test]
+fn deleted_rows_leave_the_tables_and_the_manifest_although_a_reader_saw_them() {
+    [false, true].into_iter().for_each(check_with_reader);
+}
+
+fn check_with_reader(is_selective: bool) {
+    let dir = tempfile::tempdir().unwrap();
+    let open = || RocksState::open(dir.path(), StateOptions::default(), no_failure()).unwrap();
+    let state = open();
+    let mut rows = vec![put("kept", "SECRET value"), put("zz SECRET key", "")];
+    rows.extend((0..200).map(|number| put(&format!("range {number}"), "SECRET in a range")));
+    state.write(rows, &applied(1)).unwrap();
+    state.erase_deleted(&|| false).unwrap();
+    let reader = RefCell::new(Some(state.hash_later()));
+    let deletions = vec![
+        Change::DeleteRange {
+            from: "range".into(),
+            to: "rangf".into(),
+        },
+        Change::Delete {
+            key: "zz SECRET key".into(),
+        },
+        put("kept", "new value"),
+    ];
+    state.write(deletions, &applied(2)).unwrap();
+    let (hash, found) = (state.state_hash().unwrap(), files_with(dir.path(), "SECRET").join(" "));
+    assert!(found.contains("MANIFEST") && found.contains(".sst"), "{found}");
+
+    // The reader ends during the tenth pause of the erasure.
+    let pauses = RefCell::new(0..10);
+    let end_reader = || {
+        if pauses.borrow_mut().next().is_none() {
+            drop(reader.take());
+        }
+        false
+    };
+    let scratch = is_selective.then(|| dir.path().join("scratch"));
+    state.erase(scratch.as_deref(), &end_reader).unwrap();
+    assert_eq!(files_with(dir.path(), "SECRET"), [""; 0]);
+    drop((reader, state));
+    assert_eq!(open().state_hash().unwrap(), hash);
+}
+
+const TABLE_BYTES: u64 = 16 << 10;
+
+/// Opens a state whose tables can be searched for text.
+fn open_uncompressed(dir: &Path) -> RocksState {
+    let state = RocksState::open(&dir.join("state"), StateOptions::default(), no_failure()).unwrap();
+    let options = [("compression_per_level", "kNoCompression")];
+    state.current().db.set_options(&options).unwrap();
+    state
+}
+
+/// Flushes, and moves level 0 down to `level` unless RocksDB is compacting there.
+fn sink(state: &RocksState, level: i32) {
+    state.sync().unwrap();
+    let current = state.current();
+    let young = selective::list(&current.db)
+        .unwrap()
+        .into_iter()
+        .filter(|table| table.level == 0);
+    let young: Vec<u64> = young.map(|table| table.number).collect();
+    raw::compact(&current.db, &young, level, TABLE_BYTES).unwrap();
+}
+
+/// Returns the bytes that were rewritten.
+fn erase_selectively(state: &RocksState, dir: &Path) -> u64 {
+    state
+        .erase_into(TABLE_BYTES, Some(&dir.join("scratch")), &|| false)
+        .unwrap()
+}
+
+/// Returns the numbers of all marks like `<mark 7>` in the files of `dir`.
+fn marks_in(dir: &Path) -> BTreeSet<u32> {
+    let mut marks = BTreeSet::new();
+    for path in files_with(dir, "<mark ") {
+        let bytes = std::fs::read(path).unwrap_or_default();
+        let text = String::from_utf8_lossy(&bytes);
+        let rests = text.split("<mark ").skip(1);
+        marks.extend(rests.filter_map(|rest| rest.split_once('>')?.0.parse::<u32>().ok()));
+    }
+    marks
+}
+
+#[test]
+fn random_histories_leave_no_dead_row_and_keep_untouched_tables() {
+    let seeds = if std::env::var_os("QUORATE_TEST_LONG").is_some() {
+        40
+    } else {
+        1
+    };
+    (0..seeds).for_each(check_history);
+}
+
+fn check_history(seed: u64) {
+    let (dir, mut rng) = (tempfile::tempdir().unwrap(), StdRng::seed_from_u64(seed));
+    let mut state = open_uncompressed(dir.path());
+    let key = |number: u32| format!("{number:04}<mark {number}>");
+    let row = |number: u32, mark: u32| put(&key(number), &format!("<mark {mark}>{}", ".".repeat(1000)));
+    let mut live: BTreeMap<u32, u32> = (0..600).step_by(2).map(|number| (number, 1000 + number)).collect();
+    let rows = live.iter().map(|(number, mark)| row(*number, *mark));
+    state.write(rows.collect(), &applied(1)).unwrap();
+    sink(&state, 3);
+    let untouched = files_with(dir.path(), "<mark 1500>");
+    assert_eq!(untouched.len(), 1);
+
+    for mark in 2000..2080_u32 {
+        let number: u32 = rng.random_range(0..300);
+        let change = match rng.random_range(0..8_u32) {
+            0 => {
+                // The state's own write would delete so few rows one by one.
+                let batch = || {
+                    let mut batch = WriteBatch::default();
+                    batch.delete_range(key(number), key(number + 20));
+                    batch
+                };
+                stall::write(&state.current().db, batch).unwrap();
+                live.retain(|other, _| !(number..number + 20).contains(other));
+                None
+            }
+            1 | 2 => {
+                live.remove(&number);
+                Some(Change::Delete {
+                    key: key(number).into(),
+                })
+            }
+            _ => {
+                live.insert(number, mark);
+                Some(row(number, mark))
+            }
+        };
+        state.write(change.into_iter().collect(), &applied(2)).unwrap();
+        match rng.random_range(0..30_u32) {
+            0 => state.sync().unwrap(),
+            1 => {
+                state.sync().unwrap();
+                drop(state);
+                state = open_uncompressed(dir.path());
+            }
+            2..5 => {
+                // A reader makes one table keep two values of the key.
+                let current = state.current();
+                let _reader = current.db.snapshot();
+                live.insert(number, mark + 1000);
+                state.write(vec![row(number, mark + 1000)], &applied(2)).unwrap();
+                sink(&state, rng.random_range(1..4));
+            }
+            _ => {}
+        }
+        if mark % 40 == 39 {
+            let hash = state.state_hash().unwrap();
+            erase_selectively(&state, dir.path());
+            let allowed: BTreeSet<u32> = live.keys().chain(live.values()).copied().collect();
+            let dead = &marks_in(dir.path()) - &allowed;
+            assert!(dead.is_empty(), "seed {seed}: {dead:?}");
+            assert_eq!(state.state_hash().unwrap(), hash, "seed {seed}");
+            assert!(Path::new(&untouched[0]).exists(), "seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn new_messages_in_all_rooms_and_two_redactions_rewrite_a_small_part() {
+    let dir = tempfile::tempdir().unwrap();
+    let state = open_uncompressed(dir.path());
+    let message = |room: u32, seq: u32, text: &str| put(&format!("message {room:02} {seq:03}"), text);
+    let old = (0..800_u32).map(|number| message(number % 40, number / 40, &format!("<mark {number}>{:2000}", "")));
+    state.write(old.collect(), &applied(1)).unwrap();
+    sink(&state, 3);
+    let mut day: Vec<Change> = (800..1000_u32)
+        .map(|number| message(number % 40, number / 40, "new"))
+        .collect();
+    day.extend([message(10, 19, "redacted"), message(30, 19, "redacted")]);
+    state.write(day, &applied(2)).unwrap();
+
+    let rewritten = erase_selectively(&state, dir.path());
+    let kept: BTreeSet<u32> = (0..800).filter(|number| ![770, 790].contains(number)).collect();
+    assert_eq!(marks_in(dir.path()), kept);
+    let all = state.erase(None, &|| false).unwrap();
+    assert!((1..all / 6).contains(&rewritten), "{rewritten} of {all}");
+}
