@@ -76,7 +76,11 @@ impl Command {
 
 fn of_send(send: &SendMessages) -> usize {
     let rows = |it: &NewMessage| {
-        let json_rows = it.attributes.as_ref().map_or(0, String::len) / ROW_BYTES;
+        let json_rows = match it.attributes.as_deref().unwrap_or_default() {
+            // An id takes about as many bytes as its mention takes rows.
+            json if json.contains("mention_ids") => json.len(),
+            json => json.len() / ROW_BYTES,
+        };
         5 + json_rows + 5 * it.files.0.len() + of_mentions(&it.mentions.0)
     };
     25 + send.messages.iter().map(rows).sum::<usize>()
