@@ -3,7 +3,7 @@
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use quorate_api::Limits;
-use quorate_storage::state::extra_open_tables;
+use quorate_storage::state::use_spare_files;
 
 /// Descriptors reserved for the node itself: some 800 connections from and to peers, 784 RocksDB files, a snapshot transfer, DNS
 /// look-ups, a few hundred files of the search index, and sockets that are being refused.
@@ -16,10 +16,10 @@ const TRANSFERS_MIN: usize = 4;
 /// warns.
 pub(crate) fn fit_limits(limits: &mut Limits) {
     let Some(limit) = raise_or_warn() else { return };
-    let tables = extra_open_tables(limit);
-    let wanted = required_limit(limits) + tables;
+    let wanted = required_limit(limits);
+    use_spare_files(limit.saturating_sub(wanted));
     if limit < wanted {
-        shrink(limits, limit - tables);
+        shrink(limits, limit);
         tracing::warn!(
             limit,
             wanted,

@@ -43,7 +43,7 @@ pub use offline::{copy_state, create_from_checkpoint, inspect_checkpoint, inspec
 pub use options::{BLOCK_CACHE_BYTES, StateOptions, StateStats};
 pub use rocks::RocksState;
 #[doc(hidden)]
-pub use rocks_options::extra_open_tables;
+pub use rocks_options::use_spare_files;
 #[doc(hidden)]
 pub use {offline::copy_checkpoint, tables::check_tables};
 

@@ -5,6 +5,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use nix::sys::resource::{Resource, getrlimit};
 use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, DBCompressionType, LogLevel, Options, ReadOptions};
@@ -100,16 +101,20 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
 }
 
 /// Returns how many tables may be open: at most a quarter of the process's limit of open files, so that enough remain
-/// for the log and the peers.
+/// for the log and the peers. Spare files come on top.
 fn open_tables_max() -> i32 {
     let limit = getrlimit(Resource::RLIMIT_NOFILE).map_or(u64::MAX, |(soft, _)| soft);
-    i32::try_from((limit / 4).min(512) + extra_open_tables(limit)).expect("a small number")
+    i32::try_from((limit / 4).min(512) + SPARE_FILES.load(Ordering::Relaxed)).expect("a small number")
 }
 
-/// Returns how many tables the state keeps open beyond its usual 512, if the process may open `limit` files.
+/// It is shared by the whole process, like the limit of open files.
+static SPARE_FILES: AtomicU64 = AtomicU64::new(0);
+
+/// Lets the states that are opened later keep more tables open, because nothing else needs `files` of the limit.
 #[doc(hidden)]
-pub fn extra_open_tables(limit: u64) -> u64 {
-    (limit.saturating_sub(32_768) / 4).min(TABLES_MAX / 2)
+pub fn use_spare_files(files: u64) {
+    // Two databases are open while a snapshot is installed.
+    SPARE_FILES.store(files.min(TABLES_MAX) / 2, Ordering::Relaxed);
 }
 
 /// Returns the options for a copy that is opened once to inspect its contents.
