@@ -36,7 +36,7 @@ class Store:
         texts = [{"text": " ".join(random.choices(words, k=12))} for _ in range(20_000)]
         self.bodies = [json.dumps({"messages": random.sample(texts, self.batch_size)}).encode() for _ in range(101)]
         for number in range(rooms):
-            self.client.call("POST", "/v1/rooms", {"room": f"room-{number}"})
+            self.client.call("POST", "/v1/rooms", {"room": f"room-{number}", "kind": "group"})
 
     def add(self, messages: int) -> None:
         """Sends batches to the rooms in turn."""
@@ -62,7 +62,7 @@ class Store:
             before = self.cluster.cpu_seconds()
             time.sleep(1)
             is_behind = any(node.metrics().get("quorate_search_behind_changes") for node in self.cluster.nodes)
-            return not is_behind and self.cluster.cpu_seconds() - before < 0.035 * len(self.cluster.nodes)
+            return not is_behind and self.cluster.cpu_seconds() - before < 0.065 * len(self.cluster.nodes)
 
         wait_until("the nodes to rest", rests, WAIT_SECONDS)
         return self.cluster.cpu_seconds()
@@ -129,6 +129,8 @@ class Store:
         new, total = sum(size for path, size in seen.items() if path not in old), sum(old.values())
         seconds = time.monotonic() - began
         print(f"{what}: {new / 1e6:.1f} of {total / 1e6:.1f} MB rewritten ({new / total:.1%}), {seconds:.0f} s")
+        if (counted := self.node.metrics().get("quorate_disk_erasure_rewritten_bytes_total")) is not None:
+            print(f"  by the node's own count: {counted / 1e6:.1f} MB ({counted / total:.1%})")
 
 
 def files_with(folder: Path, mark: bytes) -> list[Path]:
