@@ -19,6 +19,11 @@ const EXAMPLES: &str = "Examples:
   quorate user undelete bob --name bob2    somebody else has taken the name
   quorate undo time 12h";
 
+/// The first cluster version that can undo a deletion.
+const UNDO_VERSION: u32 = 6;
+/// How long a command waits to learn the version. After that it goes on without a warning.
+const VERSION_WAIT: Duration = Duration::from_secs(2);
+
 /// The nodes know the real limit.
 const TIME_MAX: Duration = Duration::from_hours(24 * 36_500);
 
@@ -44,6 +49,19 @@ impl Undo {
     }
 }
 
+/// Warns and returns true if the cluster version is too low for undo. Returns false if the caller cannot read the version.
+pub(crate) async fn warn_if_unsupported(client: &Client, output: &Output) -> bool {
+    let Ok(Ok(cluster)) = tokio::time::timeout(VERSION_WAIT, client.cluster()).await else {
+        return false;
+    };
+    let version = cluster.version;
+    if version < UNDO_VERSION {
+        let why = format!("undo needs cluster version {UNDO_VERSION}, and the cluster is at version {version}");
+        output.warn("no_undo", &format!("deletions are final: {why}"));
+    }
+    version < UNDO_VERSION
+}
+
 async fn set_time(client: &Client, time: Option<Duration>, output: &Output) -> Result<(), Failure> {
     let (mut undo, format) = (client.undo().await?, |ms| duration::format(Duration::from_millis(ms)));
     let longest = format!("the longest possible time is {}", format(undo.within_ms_max));
@@ -60,6 +78,8 @@ async fn set_time(client: &Client, time: Option<Duration>, output: &Output) -> R
                 &format!("{ended} of the earlier deletions can no longer be undone"),
             );
         }
+    } else if warn_if_unsupported(client, output).await {
+        undo.within_ms = 0;
     }
     output.value(&undo, || match undo.within_ms {
         0 => format!("deletions are final at once; {longest}"),
@@ -69,6 +89,7 @@ async fn set_time(client: &Client, time: Option<Duration>, output: &Output) -> R
 
 async fn list(client: &Client, output: &Output) -> Result<(), Failure> {
     let deletions = all(client).await?;
+    warn_if_unsupported(client, output).await;
     let row = |one: Deletion| {
         let (title, by) = (one.title.unwrap_or_default(), one.by.unwrap_or_default());
         vec![
@@ -116,6 +137,7 @@ impl Undelete {
         let mut found = all(client).await?;
         found.retain(|one| one.kind == kind && one.name == deleted && id.is_none_or(|id| id == one.id));
         let [deletion] = &found[..] else {
+            warn_if_unsupported(client, output).await;
             let with_id = id.map(|id| format!(" with the id {id}")).unwrap_or_default();
             let name = name.as_ref().unwrap_or(&deleted);
             let exists = match kind {

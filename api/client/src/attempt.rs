@@ -179,6 +179,9 @@ impl Client {
             {
                 return Err(Error::Refused(problem));
             }
+            if !uncertain && let Some(problem) = again.problem.take_if(|problem| needs_upgrade(problem)) {
+                return Err(Error::Refused(problem));
+            }
             words.record(choice.index, again);
             // A stream waits for the end of a proxy's maintenance, as for any outage.
             if take == ReadMode::Whole
@@ -457,6 +460,15 @@ fn classify_response(
         foreign: false,
         problem: Some(Box::new(problem)),
     })
+}
+
+/// Returns whether the request needs a cluster version that a hold or an old node keeps back. Only an operator can change
+/// that. A node that is merely silent may be starting, so it does not count. Released nodes tell this only in the text.
+pub(crate) fn needs_upgrade(problem: &Problem) -> bool {
+    let says = |words: &str| problem.detail.contains(words);
+    problem.code == "not_ready"
+        && says("needs cluster version")
+        && (says("`quorate upgrade finish`") || says("its build supports"))
 }
 
 /// Returns whether a successful response is from another server, such as a proxy's maintenance page. Nodes mark their

@@ -225,6 +225,7 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Returns an error if the cluster version is below `needed`. The error names the members that hold it back.
+    /// The client's `needs_upgrade` reads these words.
     pub(crate) async fn require_version(&self, needed: u32, what: &str) -> Result<(), String> {
         let version = self.applied.borrow().version;
         if version >= needed {

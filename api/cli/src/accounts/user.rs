@@ -12,7 +12,7 @@ use crate::pagination;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
 use crate::terminal::password;
-use crate::undo::Undelete;
+use crate::undo::{self, Undelete};
 
 const EXAMPLES: &str = "Examples:
   quorate user create alice --display-name 'Alice L.' --email alice@example.org
@@ -153,7 +153,7 @@ pub enum User {
         #[arg(long, num_args = 2, value_names = ["ISSUER", "SUBJECT"])]
         remove: Vec<String>,
     },
-    /// Delete a user; their messages stay, and for a while an admin can undo it
+    /// Delete a user; their messages stay. From cluster version 6 on, an admin can undo that for a while
     Delete { user: String },
     /// Bring a deleted user back, with their password and rooms (admins only)
     #[doc(hidden)]
@@ -182,7 +182,8 @@ pub enum User {
     Unsuspend { user: String },
     /// List the suspended users (admins only)
     Suspensions,
-    /// Stop receiving direct messages, invitations and mentions from a user; needs --as or a user's token
+    /// Stop receiving direct messages, invitations and mentions from a user. A blocked admin can still write to you and
+    /// invite you. Needs --as or a user's token
     Block {
         user: String,
         /// Unblock the user
@@ -337,6 +338,7 @@ impl User {
             }
             User::Undelete(undelete) => undelete.run("user", &client, output).await,
             User::Delete { user } => {
+                undo::warn_if_unsupported(&client, output).await;
                 client.delete_user(&user).await?;
                 output.value(&serde_json::json!({ "deleted": user }), || {
                     format!("user {user} deleted")

@@ -13,7 +13,7 @@ use crate::accounts::user::{attributes_row, parse_object, patch};
 use crate::pagination;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
-use crate::undo::Undelete;
+use crate::undo::{self, Undelete};
 
 const EXAMPLES: &str = "Examples:
   quorate room create lobby
@@ -119,7 +119,7 @@ pub enum Room {
     /// Print the name of the room for your notes, and create it if there is none
     #[doc(hidden)]
     Notes {},
-    /// Delete a room and its messages; for a while, an admin can undo that
+    /// Delete a room and its messages. From cluster version 6 on, an admin can undo that for a while
     Delete { room: String },
     /// Bring a deleted room back, with its members and messages (admins only)
     #[doc(hidden)]
@@ -283,6 +283,7 @@ impl Room {
             }
             Room::Undelete(undelete) => undelete.run("room", &client, output).await,
             Room::Delete { room } => {
+                undo::warn_if_unsupported(&client, output).await;
                 client.delete_room(&room).await?;
                 output.value(&serde_json::json!({ "deleted": room }), || {
                     format!("room {room} deleted")

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio_tungstenite::tungstenite::Utf8Bytes;
 
-use crate::attempt::DISK_FULL_MAX;
+use crate::attempt::{DISK_FULL_MAX, needs_upgrade};
 use crate::error::Error;
 use crate::route::backoff;
 use crate::wire::socket::SocketProblem;
@@ -152,7 +152,7 @@ impl Pending {
             problem,
             retry_after_ms,
         } = said;
-        if is_final(problem) {
+        if is_final(problem) || (!self.uncertain && needs_upgrade(problem)) {
             return Verdict::Final;
         }
         self.sent_at = None;

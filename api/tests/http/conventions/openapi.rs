@@ -1,4 +1,4 @@
-//! Tests that the OpenAPI document matches the routes, the error codes, docs/api and docs/BUS.md. The module `contract`
+//! Tests that the OpenAPI document matches the routes, the error codes, docs/api and the reference. The module `contract`
 //! checks the responses of all tests against the document.
 
 use std::collections::BTreeSet;
@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::contract;
 use crate::harness::Node;
 
-const BUS_MD: &str = include_str!("../../../../docs/BUS.md");
+const REFERENCE: &str = include_str!("../../../../docs/reference/api.md");
 
 /// Returns docs/API.md and all its chapters. It lists the folder, so that new chapters are included automatically.
 fn api_chapters() -> String {
@@ -155,37 +155,20 @@ async fn the_routes_are_those_of_the_document() {
     assert_eq!(route_calls, 1, "a route that bypasses Table::add is not documented");
 }
 
-/// Returns the routes in the docs: lines that begin like `GET /v1/rooms/{room}`.
-fn routes_of_the_docs() -> BTreeSet<(String, String)> {
-    let chapters = api_chapters();
-    let lines = chapters.lines().chain(BUS_MD.lines()).filter_map(|line| {
-        let (methods, rest) = line.split_once(' ')?;
-        let path = rest.trim_start().split([' ', '[', '?']).next()?;
-        path.starts_with('/').then_some((methods, path))
-    });
-    let methods = ["GET", "POST", "PUT", "PATCH", "DELETE"];
-    lines
-        .flat_map(|(several, path)| several.split('|').map(move |one| (one.to_owned(), path.to_owned())))
-        .filter(|(method, _)| methods.contains(&method.as_str()))
-        .collect()
-}
-
 #[tokio::test]
 async fn the_docs_have_the_same_routes() {
     let document = contract::document().await;
-    let written = routes_of_the_docs();
-    let mut described = BTreeSet::new();
-    for (method, path, _) in operations(document) {
-        // The docs mention the aliases under `/api` only in prose.
-        described.insert((method, path.replacen("/api/", "/v1/", 1)));
-    }
-    let missing: Vec<_> = described.difference(&written).collect();
+    let headings = REFERENCE
+        .lines()
+        .filter_map(|line| line.strip_prefix("### `")?.strip_suffix('`'));
+    let listed: BTreeSet<String> = headings.map(str::to_owned).collect();
+    let routes = operations(document).into_iter();
+    let described: BTreeSet<String> = routes.map(|(method, path, _)| format!("{method} {path}")).collect();
+    let different: Vec<_> = described.symmetric_difference(&listed).collect();
     assert!(
-        missing.is_empty(),
-        "neither in docs/api nor in docs/BUS.md: {missing:?}"
+        different.is_empty(),
+        "run `cluster-scripts/check-reference --update`: {different:?}"
     );
-    let invented: Vec<_> = written.difference(&described).collect();
-    assert!(invented.is_empty(), "in the docs, but not routes: {invented:?}");
     assert!(api_chapters().contains("`/api/users`"));
 }
 

@@ -23,8 +23,8 @@ pub(crate) struct List {
     /// List only the backups of the cluster with this id
     #[arg(long, value_name = "ID")]
     cluster: Option<String>,
-    /// Exit with 1 unless there is a recent backup, also if the directory does not exist. If the place has scheduled
-    /// backups, those of each cluster must be recent
+    /// Exit with 1 unless a recent time can be restored. If the place has scheduled backups, only those count, and each
+    /// cluster needs recent ones. The backups of a restored cluster also count for the cluster that it came from
     #[arg(long)]
     check: bool,
     /// What --check accepts as recent [default: 10m for scheduled backups, and 26h for those of `backup create`]

@@ -62,9 +62,15 @@ unavailable, the command therefore gives up only after --timeout plus 60 s.";
 const RESTORE_HELP: &str = "\
 A restored backup starts a new cluster, which may have any number of nodes:
   1. Stop all nodes, and move their data directories away.
-  2. On one machine, run: quorate backup restore PLACE --data-dir DIR
-  3. Start all nodes with the same --initial-cluster. Give the other nodes empty data directories;
-     they copy the data from the restored node. Its log names any node that was started wrongly.
+  2. On one machine, run: quorate backup restore PLACE --key-file FILE --data-dir DIR
+     Leave out --key-file if the backup is not encrypted.
+  3. If the cluster was made with `quorate init`, DIR is /var/lib/quorate:
+     - On that machine, move /etc/quorate/quorate.toml away, and run `quorate init` with your flags.
+       Copy further settings from the old file, and restart the node.
+     - On the others, also move /etc/quorate and /var/lib/quorate-keys away.
+       Then run `quorate join TOKEN` there.
+     Otherwise start all nodes with the same --initial-cluster, the others with empty directories.
+     They copy the data from the restored node. Its log names any node that was started wrongly.
 All sessions and locks end, so users must sign in again. Clients must discard their saved positions
 and reload their rooms. Users whom the place lists as erased are erased again. The schedule of
 backups is paused until you run `quorate backup schedule` again.

@@ -194,7 +194,7 @@ pub struct Erasure {
     pub at_ms: u64,
     pub done_at_ms: Option<u64>,
     pub counts: ErasedCounts,
-    /// True if nothing was erased, because the account was already deleted and is known only by other names.
+    /// True if nothing was erased, because the name in the request did not match the deleted account with this id.
     pub is_unmatched: bool,
 }
 

@@ -32,7 +32,7 @@ pub struct Erasure {
     pub reactions: u64,
     pub files: u64,
     pub rooms: u64,
-    /// True if nothing was erased, because the account was already deleted and is known only by other names.
+    /// True if nothing was erased, because the name in the request did not match the deleted account with this id.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unmatched: bool,
 }

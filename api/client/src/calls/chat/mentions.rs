@@ -41,7 +41,7 @@ pub struct MentionLookup {
     pub omitted: u64,
     /// The members of the groups who are not in the room.
     pub absent: Vec<String>,
-    /// The names that mean neither a group nor exactly one member.
+    /// The names that match no group and no member. `ANN` is also unknown if it could mean both `Ann` and `ann`.
     pub unknown: Vec<String>,
 }
 
