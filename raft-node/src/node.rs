@@ -424,7 +424,6 @@ impl<S: StateStore> NodeCore<S> {
     pub async fn read_index_round(&self, within: Duration) -> Result<LogId, String> {
         match self.leader_hint() {
             None => Err("no leader is known".to_owned()),
-            Some(leader) if leader == self.book.id => self.read_index_as_leader().await,
             Some(leader) => tokio::select! {
                 biased;
                 answer = self.read_index_from(leader, within) => answer,

@@ -32,15 +32,18 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Runs a round for the leader's own reads.
-    pub(crate) async fn read_index_as_leader(&self) -> Result<LogId, String> {
+    async fn read_index_as_leader(&self) -> Result<LogId, String> {
         match self.confirm_by_votes(None).await {
             Some((_, committed)) => Ok(committed),
             None => self.local_read_index().await,
         }
     }
 
-    /// Runs a round for the reads of a follower or learner.
+    /// Runs a round for this node's reads.
     pub(crate) async fn read_index_from(&self, leader: u64, within: Duration) -> Result<LogId, String> {
+        if leader == self.book.id {
+            return self.read_index_as_leader().await;
+        }
         let began = Instant::now();
         let connection = self.pool.connection(leader, Purpose::Control, within).await;
         let protocol = connection.map_err(|error| error.to_string())?.greeted.protocol;
@@ -109,6 +112,7 @@ impl<S: StateStore> NodeCore<S> {
             _ => own.filter(|vote| vote.committed && vote.leader == self.book.id)?,
         };
         // Before a leader has committed an entry of its own, it does not know all that earlier leaders have committed.
+        // A restart may lose the newest commits, so this also needs `enable_leader_restore` to be off.
         let is_own = |entry: &LogId| (entry.term, entry.leader) == (vote.term, vote.leader);
         let committed = committed.filter(|entry| is_own(entry) || Check::CommitInTerm.is_off())?;
         let mut halves: &[BTreeSet<u64>] = membership.membership().get_joint_config();
