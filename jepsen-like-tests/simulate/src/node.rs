@@ -1,7 +1,7 @@
 //! One simulated node: the production code on a simulated network, clock and disk, together with its clients.
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -84,6 +84,8 @@ pub(crate) struct Node {
     stage: Arc<ClientState>,
     connections: Connections,
     pub(crate) speed: Arc<DiskSpeed>,
+    /// Makes the disk report no free space. Writes still succeed.
+    pub(crate) is_full: Arc<AtomicBool>,
     pub(crate) wall_clock: WallClock,
     identity: Arc<Identity>,
     /// How many times the process has been started.
@@ -115,6 +117,7 @@ impl Node {
             stage,
             connections,
             speed: Arc::default(),
+            is_full: Arc::default(),
             wall_clock: WallClock::new(id, seed),
             identity: Arc::default(),
             runs: AtomicU64::new(0),
@@ -208,6 +211,7 @@ impl Node {
             .await
             .context("failed to listen")?;
         let (ended, identity, wall) = (self.ended.clone(), self.identity.clone(), self.wall_clock.clone());
+        let is_full = self.is_full.clone();
         let parts = Parts {
             store_id: u128::from(self.id) * 1000,
             run: RunId(u128::from(self.id) << 64 | u128::from(run)),
@@ -221,7 +225,7 @@ impl Node {
             log: disk.log.clone(),
             state: disk.state.clone(),
             snapshot_dir: snapshot_dir(dir),
-            free_bytes: Arc::new(|| Ok(FREE_BYTES)),
+            free_bytes: Arc::new(move || Ok(if is_full.load(Ordering::Relaxed) { 0 } else { FREE_BYTES })),
             oldest_unsynced: Arc::new(|| None),
             metrics: Metrics::new(&Registry::new())?,
             on_fatal: Arc::new(move |reason| {

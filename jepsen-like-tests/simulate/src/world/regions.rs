@@ -1,6 +1,7 @@
 //! Scenarios for distant nodes: how long requests take, the moments at which a read could be stale, and preferred
 //! leaders. Random faults seldom reach these moments.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
@@ -33,7 +34,8 @@ pub enum Regions {
     WithReplica,
     /// The leader and a new voter are cut off. Only they have the joint membership, and are a majority of its new half.
     WithNewVoter,
-    /// Leadership goes to the preferred node. After a transfer, it returns only when that node has restarted.
+    /// Leadership goes to the preferred node once its disk has room. After a transfer, it returns only when that node
+    /// has restarted. Then it goes to the replacement of that node.
     Preferred,
 }
 
@@ -144,7 +146,10 @@ impl World {
     }
 
     fn prefer(&mut self, id: u64, other: u64) -> Result<(), Violation> {
-        self.nodes[&id].request(AdminRequest::Probe(Probe::Prefer { id }));
+        self.nodes[&id].is_full.store(true, Ordering::Relaxed);
+        self.nodes[&other].request(AdminRequest::Probe(Probe::Prefer { id }));
+        (0..2).try_for_each(|_| self.check_idle())?;
+        self.nodes[&id].is_full.store(false, Ordering::Relaxed);
         self.until("the preferred node leads", |world| world.leader() == Some(id))?;
         self.check_idle()?;
         self.nodes[&id].request(AdminRequest::TransferTo { id: other });
@@ -153,7 +158,11 @@ impl World {
         (0..3).try_for_each(|_| self.check_idle())?;
         self.crash(id, Some(Duration::from_millis(100)));
         self.check_idle()?;
-        self.until("the preferred node leads again", |world| world.leader() == Some(id))
+        self.until("the preferred node leads again", |world| world.leader() == Some(id))?;
+        self.check_idle()?;
+        let replaces = Some(id);
+        self.add_node(|id| AdminRequest::Add { id, replaces });
+        self.until("its replacement leads", |world| world.leader() == Some(NEW_NODE))
     }
 
     /// Writes every 10 ms, and reads at all nodes every millisecond. Returns the number of requests.

@@ -14,7 +14,7 @@ Examples:
   quorate node prefer 1 2      node 1 or node 2 should lead
   quorate node prefer --none   any node may lead
 
-Use root's token. `quorate status` shows the choice. Choose again after a preferred node was replaced.
+Use root's token. `quorate status` shows the choice. A node that replaces a preferred one is preferred too.
 
 Another node leads until a preferred one has been healthy and up to date for 5 seconds.
 That wait doubles with each return, up to 11 minutes, and is reset after an hour without one.

@@ -115,6 +115,18 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
+    /// Prefers the node `new` too, if it is about to replace a preferred one. Forgets nodes that were removed earlier.
+    pub(crate) async fn pass_preference_on(&self, old: u64, new: u64) -> anyhow::Result<()> {
+        let (stored, revision) = self.root_data::<Preference>(PREFERENCE_KEY)?;
+        let mut preference = stored.unwrap_or_default();
+        if preference.nodes.contains(&old) && preference.nodes.insert(new) {
+            let members = self.book.members();
+            preference.nodes.retain(|id| *id == new || members.contains_key(id));
+            self.put_root_data(PREFERENCE_KEY, &preference, revision).await?;
+        }
+        Ok(())
+    }
+
     /// Answers [`Request::Fitness`].
     pub(crate) fn fitness(&self, applied_min: u64) -> Reply {
         let applied = self.applied.borrow().index();
@@ -149,23 +161,31 @@ impl<S: StateStore> NodeCore<S> {
         }
         let ask = |id: u64| async move {
             let (request, within) = (Request::Fitness { applied_min }, self.poll_timeout());
-            (
-                id,
-                self.pool.call_if_supported(id, PROTOCOL_REGIONS, request, within).await,
-            )
+            let answer = self.pool.call_if_supported(id, PROTOCOL_REGIONS, request, within).await;
+            answer.ok().map(|reply| (id, reply))
         };
-        let mut fit = Vec::new();
-        for (id, answer) in join_all(voters.into_iter().map(ask)).await {
-            match answer {
-                // An older build does not say whether it has chosen this leader.
-                Ok(None) => return Vec::new(),
-                Ok(Some(Reply::Fitness { successor, .. })) if successor == Some(own) => return Vec::new(),
-                Ok(Some(Reply::Fitness { fit_run: Some(run), .. })) if preferred.contains(&id) => fit.push((id, run)),
-                _ => {}
-            }
-        }
-        fit
+        let answers = join_all(voters.into_iter().map(ask)).await;
+        fit_among(answers.into_iter().flatten(), own, &preferred)
     }
+}
+
+/// Evaluates the answers to [`Request::Fitness`] at the leader `own`.
+fn fit_among(
+    answers: impl IntoIterator<Item = (u64, Option<Reply>)>,
+    own: u64,
+    preferred: &BTreeSet<u64>,
+) -> Vec<(u64, u128)> {
+    let mut fit = Vec::new();
+    for (id, answer) in answers {
+        match answer {
+            // An older build does not say whether it has chosen this leader.
+            None => return Vec::new(),
+            Some(Reply::Fitness { successor, .. }) if successor == Some(own) => return Vec::new(),
+            Some(Reply::Fitness { fit_run: Some(run), .. }) if preferred.contains(&id) => fit.push((id, run)),
+            _ => {}
+        }
+    }
+    fit
 }
 
 #[cfg(test)]
@@ -177,6 +197,20 @@ mod tests {
         let (mut preferred, start) = (Preferred::default(), Instant::now());
         let poll = |s: u64| Some((s, preferred.on_poll(fit(s), start + Duration::from_secs(s))?));
         (0..seconds).filter_map(poll).collect()
+    }
+
+    #[test]
+    fn an_older_build_or_a_recent_transfer_keeps_the_leader() {
+        let fit = |successor: Option<u64>| {
+            Some(Reply::Fitness {
+                fit_run: Some(7),
+                successor,
+            })
+        };
+        let with_third = |answer: Option<Reply>| fit_among([(2, fit(None)), (3, answer)], 1, &BTreeSet::from([2]));
+        assert_eq!(with_third(fit(None)), [(2, 7)]);
+        assert!(with_third(fit(Some(1))).is_empty());
+        assert!(with_third(None).is_empty());
     }
 
     #[test]

@@ -89,6 +89,12 @@ impl<S: StateStore> NodeCore<S> {
         if !self.has_caught_up(id) || !self.have_all_files(&[id].into()).await {
             return;
         }
+        // A full disk refuses this write, and may be the very reason for the replacement.
+        if let Some(old) = replaces
+            && let Err(error) = self.pass_preference_on(old, id).await
+        {
+            tracing::warn!(node = id, %error, "failed to prefer the new node as leader: repeat `quorate node prefer`");
+        }
         let alive = self.answered_within(self.contact.lease());
         if !alive.contains(&id) || !self.learner_agrees(id) {
             return;
