@@ -158,7 +158,7 @@ impl<S: StateStore> Batcher<S> {
         let rows_max = if self.busy_until <= now {
             ENTRY_ROWS_MAX
         } else {
-            MIXED_ROWS_MAX
+            MIXED_ROWS_MAX.max(taken.iter().map(|it| it.rows).sum::<u32>())
         };
         fill(&mut taken, rows_max, || self.delayed.pop_front());
         self.due = self.delayed.iter().map(|waiting| waiting.due).min();

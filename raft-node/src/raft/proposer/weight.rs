@@ -50,13 +50,24 @@ fn is_urgent(envelope: &Envelope, rows: u32) -> bool {
         | Command::DropWaiters(_) => true,
         Command::SendMessages(_) | Command::StartStreaming(_) => false,
         // The nodes write as root, for example to sign a user in. That must not wait for root's import.
+        Command::CreateSession(_)
+        | Command::OpenSession(_)
+        | Command::OpenServiceSession(_)
+        | Command::SignInAs(_)
+        | Command::SignInWithIssuer(_)
+        | Command::SignInWithFactor(_)
+        | Command::SignInWithLogin(_)
+        | Command::SignUpWithLink(_)
+        | Command::RedeemLoginToken(_)
+        | Command::RedeemCode(_)
+        | Command::RefreshSession(_) => envelope.caller == Caller::Root,
         _ => envelope.caller == Caller::Root && (rows <= LIGHT_ROWS_MAX || envelope.request_id == INTERNAL_REQUEST_ID),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use quorate_state_machine::{NewMessage, SendMessages, Tick};
+    use quorate_state_machine::{NewMessage, OpenSession, SendMessages, Tick, TokenHash};
 
     use super::*;
     use crate::raft::internal_command::internal_command;
@@ -80,6 +91,17 @@ mod tests {
         assert!(rows(1, 1000) <= LIGHT_ROWS_MAX);
         assert!(rows(100, 1) > LIGHT_ROWS_MAX);
         assert!(rows(16, 64 << 10) > ENTRY_ROWS_MAX);
+    }
+
+    #[test]
+    fn a_sign_in_does_not_wait_for_an_import() {
+        let open = OpenSession {
+            user: "ann".to_owned(),
+            token: TokenHash([0; 32]),
+            device: None,
+            ttl_ms: 1,
+        };
+        assert!(Weight::of(&internal_command(open.into(), "test").encode()).is_urgent);
     }
 
     #[test]
