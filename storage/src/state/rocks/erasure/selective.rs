@@ -1,7 +1,7 @@
 //! Finds the tables that hold deleted data, and rewrites those (docs/adr/0024-erasing-disks.md).
 //!
-//! A table is clean if it has no tombstone, no key twice, and no key that a lower level has too. It then stays clean,
-//! because older values never appear below it. If all tables are clean, none has deleted data.
+//! A table is clean if it has no tombstone, no key twice, and no key that the next table or a lower level has too. It
+//! then stays clean, because older values never appear there. If all tables are clean, none has deleted data.
 //!
 //! Each round examines a checkpoint, and compacts the other tables of the highest level that has any. Success needs a
 //! round that finds only clean tables. So a poor choice of compactions costs time, but cannot leave data behind.
@@ -114,11 +114,11 @@ impl Erasure<'_> {
         let mut tables = list(&copy)?;
         let levels: BTreeMap<u64, i32> = tables.iter().map(|table| (table.number, table.level)).collect();
         tables.retain(|table| table.level > 0);
-        for table in &tables {
+        for (index, table) in tables.iter().enumerate() {
             if clean.contains(&table.number) || findings.contains_key(&table.number) {
                 continue;
             }
-            if let Some(finding) = self.examine(&copy, table, &levels)? {
+            if let Some(finding) = self.examine(&copy, table, tables.get(index + 1), &levels)? {
                 findings.insert(table.number, finding);
             } else {
                 clean.insert(table.number);
@@ -128,7 +128,13 @@ impl Erasure<'_> {
     }
 
     /// Returns `None` if the table is clean.
-    fn examine(&self, copy: &DB, table: &Table, levels: &BTreeMap<u64, i32>) -> io::Result<Option<Finding>> {
+    fn examine(
+        &self,
+        copy: &DB,
+        table: &Table,
+        next: Option<&Table>,
+        levels: &BTreeMap<u64, i32>,
+    ) -> io::Result<Option<Finding>> {
         self.check_interruption()?;
         let end = [table.last.as_slice(), &[0]].concat();
         let is_own = |number: u64| number == table.number;
@@ -159,7 +165,9 @@ impl Erasure<'_> {
                 began = Instant::now();
             }
         }
-        Ok((hiding > 0 || keys != properties.entries).then_some(Finding { properties, hiding }))
+        // A table can end between two values of a key. RocksDB then compacts it together with the next one.
+        let is_split = next.is_some_and(|next| next.level == table.level && next.first == table.last);
+        Ok((hiding > 0 || is_split || keys != properties.entries).then_some(Finding { properties, hiding }))
     }
 
     /// Returns `false` if one of RocksDB's own compactions was in the way.

@@ -66,6 +66,10 @@ fn open_uncompressed(dir: &Path) -> RocksState {
 
 /// Flushes, and moves level 0 down to `level` unless RocksDB is compacting there.
 fn sink(state: &RocksState, level: i32) {
+    sink_into(TABLE_BYTES, state, level);
+}
+
+fn sink_into(table_bytes: u64, state: &RocksState, level: i32) {
     state.sync().unwrap();
     let current = state.current();
     let young = selective::list(&current.db)
@@ -73,7 +77,7 @@ fn sink(state: &RocksState, level: i32) {
         .into_iter()
         .filter(|table| table.level == 0);
     let young: Vec<u64> = young.map(|table| table.number).collect();
-    raw::compact(&current.db, &young, level, TABLE_BYTES).unwrap();
+    raw::compact(&current.db, &young, level, table_bytes).unwrap();
 }
 
 /// Returns the bytes that were rewritten.
@@ -190,4 +194,28 @@ fn new_messages_in_all_rooms_and_two_redactions_rewrite_a_small_part() {
     assert_eq!(marks_in(dir.path()), kept);
     let all = state.erase(None, &|| false).unwrap();
     assert!((1..all / 6).contains(&rewritten), "{rewritten} of {all}");
+}
+
+#[test]
+fn an_old_value_goes_although_it_is_in_the_next_table_of_the_same_level() {
+    let dir = tempfile::tempdir().unwrap();
+    let state = open_uncompressed(dir.path());
+    // RocksDB itself would clean tables that have nothing below them.
+    state.write(vec![put("a", ""), put("z", "")], &applied(1)).unwrap();
+    sink(&state, 3);
+    state.write(vec![put("message", "<mark 1>")], &applied(2)).unwrap();
+    let current = state.current();
+    let reader = current.db.snapshot();
+    state.write(vec![put("message", "<mark 2>")], &applied(3)).unwrap();
+    sink_into(0, &state, 2);
+    drop(reader);
+    let tables = selective::list(&current.db).unwrap();
+    let entries = tables.iter().filter(|table| table.level == 2).count();
+    assert_eq!(
+        entries, 4,
+        "each value of the message and of `Applied` has its own table"
+    );
+
+    erase_selectively(&state, dir.path());
+    assert_eq!(marks_in(dir.path()), BTreeSet::from([2]));
 }
