@@ -32,7 +32,7 @@ use super::empty_ranges::EmptyRangeSearch;
 use super::gaps::Gaps;
 use super::pointer::Pointer;
 use super::read_cache::ReadCache;
-use super::rocks_options::db_options;
+use super::rocks_options::{TABLE_BYTES_MIN, db_options, table_bytes};
 use super::snapshot_view::SnapshotView;
 use super::throttle::{Load, PENDING_BYTES_PER_TABLE};
 use super::{
@@ -89,6 +89,8 @@ struct Generation {
     deleted_earlier: Mutex<EmptyRangeSearch>,
     /// The numbers of the tables that need not be examined again. Only an erasure locks it.
     clean_tables: Mutex<BTreeSet<u64>>,
+    /// RocksDB's size for new tables is at least this.
+    table_bytes: AtomicU64,
     removal: Removal,
 }
 
@@ -337,6 +339,11 @@ impl StateStore for RocksState {
         // A checkpoint that fails halfway, for example on a full disk, must not keep its hard links.
         let _cleanup = RemoveOnDrop(&partial);
         let current = self.current();
+        // The state cannot grow much without a checkpoint, because each purge of the log needs one.
+        let wanted_bytes = table_bytes(&self.shared.state_dir);
+        if wanted_bytes > current.table_bytes.load(Ordering::Relaxed) {
+            current.set_table_bytes(wanted_bytes).map_err(|error| failed(&error))?;
+        }
         let checkpoint = Checkpoint::new(&current.db).map_err(|error| failed(&error))?;
         // This flushes first (because the crate passes a `log_size_for_flush` of 0), so the checkpoint contains at
         // least all writes so far.
@@ -461,6 +468,7 @@ impl Generation {
             deleted: Mutex::default(),
             deleted_earlier: Mutex::new(EmptyRangeSearch::new()),
             clean_tables: Mutex::default(),
+            table_bytes: AtomicU64::new(TABLE_BYTES_MIN),
             removal: Removal {
                 dir,
                 replaced: AtomicBool::new(false),
@@ -470,6 +478,13 @@ impl Generation {
 
     fn applied(&self) -> Result<Applied, Fatal> {
         read_applied(&self.db)
+    }
+
+    fn set_table_bytes(&self, bytes: u64) -> Result<(), rocksdb::Error> {
+        let size = bytes.to_string();
+        self.db.set_options(&[("target_file_size_base", size.as_str())])?;
+        self.table_bytes.store(bytes, Ordering::Relaxed);
+        Ok(())
     }
 
     fn raise_durable(&self, upto: Option<LogId>) {

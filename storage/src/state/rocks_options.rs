@@ -27,10 +27,13 @@ pub(super) const BLOCK_BYTES: usize = 16 << 10;
 /// With more tables, an erasure rewrites the whole state, which joins the small ones.
 pub(super) const TABLES_MAX: u64 = 16_384;
 
+pub(super) const TABLE_BYTES_MIN: u64 = 2 << 20;
+
 /// Returns the size of new tables. They are small, because an erasure rewrites a whole table for one deleted row, and
 /// deleting a large file holds up the log's syncs. They grow with the state, so that there are not too many.
 pub(super) fn table_bytes(state_dir: &Path) -> u64 {
-    (small_file::tree_bytes(state_dir) / (TABLES_MAX / 4)).max(2 << 20)
+    let share = small_file::tree_bytes(state_dir) / (TABLES_MAX / 4);
+    share.next_multiple_of(1 << 20).max(TABLE_BYTES_MIN)
 }
 
 pub(super) fn read_options() -> ReadOptions {

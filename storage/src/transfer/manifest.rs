@@ -7,8 +7,8 @@ use std::path::Path;
 
 use bincode::{Decode, Encode};
 
-/// The maximum number of files in a manifest: enough for a state of 4 TiB in files of 64 MiB. A manifest with more is
-/// damaged or malicious.
+/// The maximum number of files in a manifest. Tables grow with the state, so a manifest with more is damaged or
+/// malicious.
 const FILES_MAX: usize = 1 << 16;
 /// The maximum total size of a manifest's files: 4 TiB.
 const BYTES_MAX: u64 = 4 << 40;

@@ -48,12 +48,7 @@ impl RocksState {
 
     fn erase_into(&self, table_bytes: u64, scratch: Option<&Path>, is_exiting: &dyn Fn() -> bool) -> io::Result<u64> {
         let current = self.current();
-        // The state may have grown since it was opened.
-        let size = table_bytes.to_string();
-        current
-            .db
-            .set_options(&[("target_file_size_base", size.as_str())])
-            .map_err(io::Error::other)?;
+        current.set_table_bytes(table_bytes).map_err(io::Error::other)?;
         let erasure = Erasure {
             state: self,
             current: &current,

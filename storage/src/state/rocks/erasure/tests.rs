@@ -219,3 +219,13 @@ fn an_old_value_goes_although_it_is_in_the_next_table_of_the_same_level() {
     erase_selectively(&state, dir.path());
     assert_eq!(marks_in(dir.path()), BTreeSet::from([2]));
 }
+
+#[test]
+fn tables_grow_with_the_state_without_an_erasure() {
+    let dir = tempfile::tempdir().unwrap();
+    let (state, copy) = (open_uncompressed(dir.path()), dir.path().join("copy"));
+    let sparse = std::fs::File::create(dir.path().join("state/sparse")).unwrap();
+    sparse.set_len(15 << 30).unwrap();
+    state.checkpoint(&copy).unwrap();
+    assert_eq!(files_with(&copy, "target_file_size_base=4194304").len(), 1);
+}
