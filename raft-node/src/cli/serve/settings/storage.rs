@@ -25,7 +25,7 @@ pub(crate) struct StorageSettings {
     #[arg(long, env = "QUORATE_JOURNAL_CHANGES_MAX", value_name = "N")]
     pub(crate) journal_changes_max: Option<u64>,
     /// Deleted and redacted data is gone from the disks after this time, from 10s to 365d. If anything was written,
-    /// each node rewrites its data two to four times in this time [default: 48h]
+    /// each node erases such data two to four times in this time [default: 48h]
     #[arg(long, env = "QUORATE_ERASE_WITHIN", value_name = "TIME")]
     pub(crate) erase_within: Option<String>,
     /// Unless a majority of the voters has this much free disk space, writes get HTTP status 507. Deletions and
