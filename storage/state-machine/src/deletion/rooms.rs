@@ -76,7 +76,13 @@ pub(crate) fn unlist<V: View>(
 ) -> Result<(), Fatal> {
     context.delete(at::UserRoom { user, room: name });
     context.touch(Touched::Left { room, user });
-    private_events::record(context, user, PrivateEvent::Left { room: name.to_owned() })
+    let left = PrivateEvent::Left { room: name.to_owned() };
+    let gone = context.read().row(at::GoneRoom { room })?;
+    match gone {
+        // Feeds have shown this event since the deletion, so it keeps that place.
+        Some(gone) => private_events::record_late(context, user, gone.rev, left),
+        None => private_events::record(context, user, left),
+    }
 }
 
 /// Deletes the rows through which a room is found, and tells its readers.

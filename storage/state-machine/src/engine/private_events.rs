@@ -45,6 +45,8 @@ pub struct PrivateEventRow {
 
 /// The maximum number of old events that a new one deletes. It is more than one, so that a backlog shrinks.
 const SWEPT_MAX: usize = 4;
+/// The index of an event that was stored after its revision. A revision deletes at most one room.
+const LATE: u32 = u32::MAX;
 
 /// Stores a private event. Events of the same change keep the order of the calls.
 pub(crate) fn record<V: View>(context: &mut Context<'_, V>, user: UserId, what: PrivateEvent) -> Result<(), Fatal> {
@@ -59,16 +61,44 @@ pub(crate) fn record<V: View>(context: &mut Context<'_, V>, user: UserId, what: 
         _ => 0,
     };
     if index == 0 {
-        let start = journal::start(context.state, context.space)?.unwrap_or(Revision(0));
-        for (key, _) in context.state.scan(&range.start, &range.end, false, SWEPT_MAX)? {
-            let mark = at::Own::decode(&key)?;
-            if mark.rev <= start {
-                context.delete(mark);
-            }
-        }
+        sweep(context, user)?;
     }
     let rev = context.rev;
     context.put(at::Own { user, rev, index }, &PrivateEventRow { what });
+    Ok(())
+}
+
+/// Stores a member's event of the deletion of a large room, which happened in the earlier revision `rev`.
+pub(crate) fn record_late<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    rev: Revision,
+    what: PrivateEvent,
+) -> Result<(), Fatal> {
+    sweep(context, user)?;
+    context.put(at::Own { user, rev, index: LATE }, &PrivateEventRow { what });
+    Ok(())
+}
+
+/// Returns what [`record_late`] has stored.
+pub(crate) fn late<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    rev: Revision,
+) -> Result<Option<PrivateEvent>, Fatal> {
+    let row = read.row(at::Own { user, rev, index: LATE })?;
+    Ok(row.map(|row| row.what))
+}
+
+fn sweep<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    let range = KeyGroup::of::<at::Own>(user).range(context.space);
+    let start = journal::start(context.state, context.space)?.unwrap_or(Revision(0));
+    for (key, _) in context.state.scan(&range.start, &range.end, false, SWEPT_MAX)? {
+        let mark = at::Own::decode(&key)?;
+        if mark.rev <= start {
+            context.delete(mark);
+        }
+    }
     Ok(())
 }
 

@@ -635,12 +635,16 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
     fn sharing_a_room(&self, user: UserId, audience: &dyn Audience) -> Result<BTreeSet<UserId>, Fatal> {
         let mut found: BTreeSet<UserId> = audience.has_user(user).then_some(user).into_iter().collect();
         let range = KeyGroup::of::<at::UserRoom>(user).range(self.read.space);
-        self.read
-            .view
-            .visit(&range.start, &range.end, false, usize::MAX, &mut |_, value| {
-                found.extend(audience.in_room(UserRoomRow::from_bytes(value)?.room));
-                Ok(())
-            })?;
+        let rooms = self
+            .read
+            .map_rows(range, false, usize::MAX, |_, row: UserRoomRow| Ok(row.room))?;
+        for room in rooms {
+            let listeners = audience.in_room(room);
+            // The memberships of a deleted room end in steps.
+            if listeners.iter().any(|listener| !found.contains(listener)) && self.read.has_room(room)? {
+                found.extend(listeners);
+            }
+        }
         Ok(found)
     }
 
@@ -706,11 +710,19 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                 }
             }
             // When a very large room is deleted, the journal has no `Left` item for each member. So send one event to
-            // all members.
-            Touched::RoomDeleted { room } if has_room(room) => {
-                if let Some(gone) = self.read.row(at::GoneRoom { room })? {
+            // all members. A member whom the steps have reached since has a copy of it.
+            Touched::RoomDeleted { room } => {
+                let mut left = match self.caller {
+                    Some(who) => private_events::late(self.read, who.id, rev)?,
+                    None => None,
+                };
+                if left.is_none() && has_room(room) {
+                    let gone = self.read.row(at::GoneRoom { room })?.filter(|gone| gone.rev == rev);
+                    left = gone.map(|gone| PrivateEvent::Left { room: gone.name });
+                }
+                if let Some(left) = left {
                     let (position, to) = (position_of(1), Recipients::Members(room));
-                    let body = FeedEventBody::Own(PrivateEvent::Left { room: gone.name });
+                    let body = FeedEventBody::Own(left);
                     self.add(&mut events, FeedEvent { position, to, body });
                 }
             }

@@ -197,7 +197,6 @@ pub(crate) fn restore_now<V: View>(
         && listed.room != room
     {
         rooms::unlist(context, listed.room, name, user)?;
-        context.next_revision();
     }
     if let Some(retained) = context.read().row(at::RetainedMember { room, user })? {
         let account = context.read().user(user)?;

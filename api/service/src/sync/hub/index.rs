@@ -382,14 +382,14 @@ impl Index {
         self.position = next;
     }
 
-    /// Closes the queues of the users who do not get this item's messages or join, because they leave the room later.
+    /// Closes the queues of the users who do not get this item's events, because they leave the room later.
     /// They catch up from the state, which reports the departure before their position passes the item.
     fn close_if_withheld(&mut self, touched: Touched, events: &[FeedEvent], leaving: &[(RoomId, UserId)]) {
         let users = match touched {
             Touched::Joined { user, .. } if events.is_empty() && self.has_user(user) => vec![user],
             // The room has been deleted.
-            Touched::Messages { room, .. } if events.is_empty() => self.in_room(room),
-            Touched::Messages { room, .. } => {
+            Touched::Messages { room, .. } | Touched::RoomDeleted { room } if events.is_empty() => self.in_room(room),
+            Touched::Messages { room, .. } | Touched::RoomDeleted { room } => {
                 let of_room = leaving.iter().filter(|(left, _)| *left == room);
                 let is_listening = |user: &UserId| self.listeners.get(&room).is_some_and(|all| all.contains(user));
                 of_room.map(|(_, user)| *user).filter(is_listening).collect()
@@ -739,6 +739,23 @@ mod tests {
         let heard = std::iter::from_fn(|| receiver.try_recv().ok()).count();
         assert_eq!(heard, STEPS_MAX);
         assert_eq!(receiver.try_recv().map(|_| ()), Err(TryRecvError::Disconnected));
+    }
+
+    #[test]
+    fn a_listener_catches_up_if_the_steps_of_a_deletion_have_overtaken_the_index() {
+        let (room, user) = (RoomId(1), USER);
+        for has_ended in [false, true] {
+            let mut index = index();
+            let mut receiver = index.listen(user, Extras::default());
+            let mut steps = vec![message(41, 1)];
+            steps[0].touched = Touched::RoomDeleted { room };
+            match has_ended {
+                true => steps[0].news.clear(),
+                false => steps.push(step(42, Touched::Left { room, user })),
+            }
+            take(&mut index, steps, at(42));
+            assert_eq!(receiver.try_recv().map(|_| ()), Err(TryRecvError::Disconnected));
+        }
     }
 
     #[test]

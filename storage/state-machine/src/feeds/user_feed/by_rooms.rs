@@ -161,6 +161,7 @@ impl Merge {
         let Some(row) = read.row(at::Room { room })? else {
             if let Some(gone) = read.row(at::GoneRoom { room })?
                 && gone.rev > after.revision
+                && private_events::late(read, who.id, gone.rev)?.is_none()
             {
                 let event = FeedEvent {
                     position: after,

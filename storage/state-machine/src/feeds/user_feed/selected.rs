@@ -13,7 +13,6 @@ pub fn may_concern(touched: Touched, user: UserId, rooms: &[RoomId]) -> bool {
         | Touched::Redacted { room, .. }
         | Touched::InRoom { room }
         | Touched::Room { room }
-        | Touched::RoomDeleted { room }
         | Touched::Receipt { room, .. }
         | Touched::Unread { room, .. }
         | Touched::Thread { room, .. } => rooms.binary_search(&room).is_ok(),
@@ -22,8 +21,8 @@ pub fn may_concern(touched: Touched, user: UserId, rooms: &[RoomId]) -> bool {
         | Touched::Data { user: whom }
         | Touched::Session { user: whom }
         | Touched::Invitation { user: whom } => whom == user,
-        // Only the state knows whether the two share a room.
-        Touched::User { .. } => true,
+        // Only the state knows whether the two share a room, or whether the user was in a deleted one.
+        Touched::User { .. } | Touched::RoomDeleted { .. } => true,
         Touched::Lock { .. }
         | Touched::Report { .. }
         | Touched::Audit

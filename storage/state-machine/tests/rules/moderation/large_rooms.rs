@@ -4,7 +4,7 @@ use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::{Caller, Epoch, GetPosition, Overlay, Position, SpaceId, apply};
 
 use super::undo::undelete;
-use super::{at, finish};
+use super::{at, finish, leader_step};
 use crate::bus::{count, run};
 use crate::costs::Counting;
 use crate::scripts::{self, envelope};
@@ -69,11 +69,41 @@ fn a_feed_tells_of_a_deletion_before_the_join_of_a_new_room_with_that_name() {
     }
     for user in ["zoe", "u99", "u98"] {
         let page = world.user_feed_by_rooms(Caller::User(user.to_owned()), before);
-        let first = format!("{:?}", page.answer.unwrap().news[0].body);
+        // Such a page begins with the event about all profiles.
+        let first = format!("{:?}", page.answer.unwrap().news[1].body);
         assert!(first.starts_with("Own(Left"), "{user}: {first}");
     }
     finish(&mut world, 0);
     assert_eq!(count(&world, |key| matches!(key, Key::UserRoom(_))), 2);
+}
+
+#[test]
+fn no_step_of_a_deletion_changes_a_feed() {
+    let mut world = hall();
+    let rev = world.query(Caller::Root, GetPosition).revision;
+    let before = Position::after(Epoch::FIRST, SpaceId::MAIN, rev);
+    for line in ["delete-room hall", "update-user u99 display_name=Stranger"] {
+        run(&mut world, 0, line).response.unwrap();
+    }
+    // Each of these users has another step.
+    let feeds = |world: &World| {
+        ["u0", "u300", "zoe"].map(|user| {
+            let caller = Caller::User(user.to_owned());
+            [
+                world.checked_user_feed(caller.clone(), before),
+                world.user_feed_by_rooms(caller, before),
+            ]
+            .map(|page| page.answer.unwrap().news)
+        })
+    };
+    let first = feeds(&world);
+    for events in first.iter().flatten() {
+        assert_eq!(format!("{events:?}").matches("Own(Left").count(), 1, "{events:?}");
+    }
+    while let Some(step) = leader_step(&world, 0) {
+        world.apply(at(0), &step).response.unwrap();
+        assert_eq!(feeds(&world), first);
+    }
 }
 
 #[test]
