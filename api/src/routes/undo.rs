@@ -89,7 +89,7 @@ async fn undelete(call: Call) -> Result<Response, Problem> {
         return Err(Problem::bad_request(format!("name: {why}")));
     }
     let deadline = call.deadline()?;
-    // A large room can only come back when its deletion has ended.
+    // Otherwise the command would do the remaining steps of the deletion at once.
     wait_for_steps(&call, deadline).await;
     let committed = call.write(intent, Undelete { deletion, name }).await?;
     wait_for_steps(&call, deadline).await;

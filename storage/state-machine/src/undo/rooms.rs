@@ -9,6 +9,7 @@ use crate::chat::{checks, invitations};
 use crate::deletion::rooms::delete_contents;
 use crate::engine::prelude::*;
 use crate::ids::Epoch;
+use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::lists::changes::PendingChange;
 use crate::lists::refusals::moderation::ModerationRefusal;
 use crate::lists::retained::RetainedRoomRow;
@@ -59,7 +60,14 @@ pub(super) fn restore<V: View>(context: &mut Context<'_, V>, room: RoomId, name:
         return Err(Refusal::RoomExists { room: name }.into());
     }
     if read.row(at::RoomTask { room })?.is_some() {
-        return Err(ModerationRefusal::DeletionRunning.into());
+        // The route has waited for the steps, so this is rare.
+        let waiting = read.pairs(&KeyGroup::of::<at::Member>(room), MEMBERSHIPS_ENDED_MAX + 1)?;
+        if waiting.len() > MEMBERSHIPS_ENDED_MAX {
+            return Err(ModerationRefusal::DeletionRunning.into());
+        }
+        members::retain_of_room(context, room, MEMBERSHIPS_ENDED_MAX)?;
+        context.touch(Touched::Retained { room, seq: Seq(0) });
+        context.next_revision();
     }
     if name != before.name {
         if is_direct_name(&name) {

@@ -179,7 +179,12 @@ fn a_very_large_room_goes_and_returns_in_steps() {
     };
     let mut world = world_after((0..=1000).flat_map(join));
     run(&mut world, 0, "delete-room hall").response.unwrap();
-    assert_eq!(try_undelete(&mut world, "hall"), Err(Code::Conflict));
+    let (mut early, mut huge) = (world.clone(), world.clone());
+    try_undelete(&mut early, "hall").unwrap();
+    finish(&mut early, 0);
+    assert_eq!(memberships(&early), 1002);
+    fill_first_step(&mut huge, 1, "u999", MEMBERSHIPS_ENDED_MAX);
+    assert_eq!(try_undelete(&mut huge, "hall"), Err(Code::Conflict));
     // The first step has not reached this member.
     run(&mut world, 0, "delete-user u999").response.unwrap();
     finish(&mut world, 0);
