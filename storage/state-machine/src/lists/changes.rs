@@ -50,8 +50,8 @@ pub(crate) enum Change<'a> {
     BeforeMemberRead((RoomId, &'a str), UserId),
     /// The user's membership, role, invitation or ban has changed.
     MemberChanged(RoomId, UserId),
-    /// A membership has moved to its user's new name.
-    MemberMoved,
+    /// A membership is about to move to its user's new name.
+    BeforeMemberMove(RoomId, UserId),
 
     /// This row will replace that of the message.
     BeforeEdit(RoomId, Seq, &'a MessageRow),

@@ -218,6 +218,22 @@ fn backfill_joined<V: View>(context: &mut Context<'_, V>, room: RoomId, member: 
     Ok(())
 }
 
+/// The backfill goes through a room's members by name. It would miss one who moves to a name that it has passed.
+pub(super) fn before_member_move<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    user: UserId,
+) -> Result<(), Fatal> {
+    let read = context.read();
+    if context.version >= SMALL_STEPS
+        && read.row(at::MatrixBackfill {})?.is_some_and(|task| task.room == room)
+        && read.row(at::MatrixMember { user, room })?.is_none()
+    {
+        backfill_member(context, room, user)?;
+    }
+    Ok(())
+}
+
 /// Writes the event of one member or invited user.
 pub(super) fn backfill_member<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
     let read = context.read();

@@ -56,8 +56,7 @@ pub(crate) fn follow<V: View>(context: &mut Context<'_, V>, change: Change<'_>) 
         Change::BeforeEdit(room, seq, after) => before_edit(context, room, seq, after),
         // The end of the streaming is the only edit that clients get.
         Change::Streamed => Ok(()),
-        // A Matrix id survives a rename.
-        Change::MemberMoved => Ok(()),
+        Change::BeforeMemberMove(room, user) => super::enable::before_member_move(context, room, user),
         Change::BeforeRedaction(room, seq) => before_redaction(context, room, seq),
         Change::ReactionChanged { own, key, there } => {
             open(context, own.room)?.map_or(Ok(()), |mut timeline| timeline.mirror_reaction(own, key, there))

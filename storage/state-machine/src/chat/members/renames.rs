@@ -82,11 +82,12 @@ fn move_member<V: View>(
     (from, member): (String, MemberRow),
     to: &str,
 ) -> Result<(), Fatal> {
+    context.announce(Change::BeforeMemberMove(room, member.user))?;
     context.delete(at::Member { room, user: &from });
     context.put(at::Member { room, user: to }, &member);
     let (user, role) = (to.to_owned(), member.role);
     context.emit_and_record(room, EventBody::Renamed { user, from, role })?;
-    context.announce(Change::MemberMoved)
+    Ok(())
 }
 
 fn store<V: View>(context: &mut Context<'_, V>, renames: Vec<Rename>) {

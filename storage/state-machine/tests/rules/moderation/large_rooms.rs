@@ -107,6 +107,23 @@ fn no_step_of_a_deletion_changes_a_feed() {
 }
 
 #[test]
+fn the_matrix_backfill_reaches_a_member_who_takes_a_name_that_it_has_passed() {
+    let join = |number: usize| [format!("create-user u{number}"), format!("put-member hall u{number}")];
+    let first = std::iter::once("@zoe create-room hall group".to_owned());
+    let mut world = world_after(first.chain((0..250).flat_map(join)));
+    run(&mut world, 0, "matrix-enable x").response.unwrap();
+    let mirrored = |world: &World| count(world, |key| matches!(key, Key::MatrixMember(_)));
+    while mirrored(&world) < 5 {
+        let step = leader_step(&world, 0).unwrap();
+        world.apply(at(0), &step).response.unwrap();
+    }
+    assert!(mirrored(&world) < 251);
+    run(&mut world, 0, "update-user u99 name=ada").response.unwrap();
+    finish(&mut world, 0);
+    assert_eq!(mirrored(&world), 251);
+}
+
+#[test]
 fn a_users_invitations_are_limited_without_reading_them() {
     let rooms = (0..1002).map(|number| format!("create-room r{number} group"));
     let mut world = world_after(rooms.chain((0..999).map(|number| format!("invite r{number} zoe"))));
