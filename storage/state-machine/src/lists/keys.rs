@@ -7,6 +7,7 @@
 use std::fmt::{self, Debug};
 use std::ops::Range;
 
+use super::cleanup::CleanupTurnRow;
 use super::migration::MigrationRow;
 use super::owners;
 use super::retained::{RetainedMemberRow, RetainedRoomRow, RetainedUserRoomRow, RetainedUserRow};
@@ -449,6 +450,9 @@ keys! {
     /// The progress of removing what dismissed admins have set.
     #[doc(hidden)]
     GrantSweep {} = 0x8b, GrantSweepRow = 15, Nothing;
+    /// The kind of cleanup that comes next, while several take turns.
+    #[doc(hidden)]
+    CleanupTurn {} = 0xf2, CleanupTurnRow = 15, Nothing;
     /// The users whose memberships are moving to a new name.
     #[doc(hidden)]
     Renames {} = 0x8f, RenamesRow = 15, Nothing;

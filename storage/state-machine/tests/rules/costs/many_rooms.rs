@@ -139,3 +139,30 @@ fn a_new_profile_and_a_new_device_reach_the_last_room() {
         assert_eq!(count(&world, |key| matches!(key, Key::KeyChange(_))), 1);
     }
 }
+
+#[test]
+fn three_kinds_of_work_take_turns() {
+    let mut world = world_with(&["matrix-enable x", "create-room old group"], 200);
+    apply_lines(
+        &mut world,
+        &[
+            "send old hello",
+            "delete-room old",
+            "update-user ada name=eva display_name=Eva",
+        ],
+    );
+    world
+        .apply(
+            EntryMeta::default(),
+            &crate::world::root(disk_erasure::EraseDisks::default().into()),
+        )
+        .response
+        .unwrap();
+    // The purge waits for one step of the name and the profile, although these need three.
+    for left in [1, 0] {
+        apply_lines(&mut world, &["continue-cleanup"]);
+        assert_eq!(count(&world, |key| matches!(key, Key::Message(_))), left);
+    }
+    finish(&mut world, 0);
+    assert_eq!(count(&world, |key| matches!(key, Key::CleanupTurn(_))), 0);
+}
