@@ -3,6 +3,7 @@
 #[doc(hidden)]
 pub mod notes;
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use crate::access::rooms::DIRECT_NAME_PREFIX;
@@ -16,6 +17,9 @@ use crate::entity::{Role, Room, RoomKind};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::names;
 use crate::policy::quota::{self, Quota};
+
+/// With more rooms than this, it pays to scan both users' lists and to look up only the rooms that they share.
+const LOOKUPS_MAX: usize = 32;
 
 /// The direct room of two users. The key has the lower user id first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -141,6 +145,17 @@ fn has_fewer_rooms<V: View + ?Sized>(read: &Reader<'_, V>, one: UserId, other: U
     Ok(false)
 }
 
+/// Returns the user's rooms, if they are fewer than `limit`.
+fn rooms_if_fewer<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    limit: usize,
+) -> Result<Option<BTreeSet<RoomId>>, Fatal> {
+    let group = KeyGroup::of::<at::UserRoom>(user);
+    let rooms = read.map_group(&group, limit, |_, row: UserRoomRow| Ok(row.room))?;
+    Ok((rooms.len() < limit).then(|| rooms.into_iter().collect()))
+}
+
 fn oldest<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (user, name): (UserId, &str),
@@ -152,8 +167,16 @@ fn oldest<V: View + ?Sized>(
     }
     let [(listed, _), (partner, partner_name)] = both;
     let mut found: Option<RoomId> = None;
-    for (key, value) in read.pairs(&KeyGroup::of::<at::UserRoom>(listed), MEMBERSHIPS_ENDED_MAX)? {
+    let rooms = read.pairs(&KeyGroup::of::<at::UserRoom>(listed), MEMBERSHIPS_ENDED_MAX)?;
+    let of_partner = match rooms.len() > LOOKUPS_MAX && read.version()? >= SMALL_STEPS {
+        true => rooms_if_fewer(read, partner, 2 * rooms.len())?,
+        false => None,
+    };
+    for (key, value) in rooms {
         let (at::UserRoom { room: room_name, .. }, row) = (RowKey::decode(&key)?, UserRoomRow::from_bytes(&value)?);
+        if of_partner.as_ref().is_some_and(|rooms| !rooms.contains(&row.room)) {
+            continue;
+        }
         let direct = read
             .room_named(room_name)?
             .filter(|found| found.room == row.room && found.kind == RoomKind::Direct);

@@ -19,12 +19,16 @@ use crate::policy::quota::{self, Quota};
 pub const INVITATIONS_MAX: usize = 1000;
 /// The cluster version from which there are [`InvitationCountRow`]s.
 const COUNTS: u32 = 6;
-/// Fewer invitations of a user than this are counted by reading them.
+/// Fewer invitations of a user or a room than this are counted by reading them.
 const COUNT_STORED_MIN: usize = 8;
 
 /// Saves a new invitation from reading all earlier ones of its user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct InvitationCountRow(u32);
+
+/// The same for a room. It includes ended invitations, so the rows are counted again when it reaches the limit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct InvitationBoundRow(u32);
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct InvitationRow {
@@ -109,13 +113,22 @@ pub(crate) fn create<V: View>(
     (room, room_name): (RoomId, String),
     user: UserId,
 ) -> Result<(), Stop> {
-    if count_rows(context, &KeyGroup::of::<at::Invitation>(room))? == INVITATIONS_MAX {
+    let key = at::InvitationBound { room };
+    let stored = context.read().row(key)?.map(|row| row.0 as usize);
+    let count = 1 + match stored {
+        Some(bound) if bound < INVITATIONS_MAX => bound,
+        _ => count_rows(context, &KeyGroup::of::<at::Invitation>(room))?,
+    };
+    if count > INVITATIONS_MAX {
         return Err(too_many());
+    }
+    if stored.is_some() || (count >= COUNT_STORED_MIN && context.version >= COUNTS) {
+        context.put(key, &InvitationBoundRow(count as u32));
     }
     create_within_limit(context, (room, room_name), user)
 }
 
-/// Like [`create`], for a room that is known to have fewer than [`INVITATIONS_MAX`].
+/// Like [`create`], for a new room, which has no [`InvitationBoundRow`] and cannot exceed the limit.
 pub(super) fn create_within_limit<V: View>(
     context: &mut Context<'_, V>,
     (room, room_name): (RoomId, String),

@@ -1,7 +1,7 @@
 //! The key-value interface that apply reads from, whether the data is in RocksDB, in memory, or in a snapshot of
 //! either. [`Overlay`] holds the writes of one entry on top of such a view.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -114,6 +114,7 @@ pub struct Overlay<V> {
     shared_revision: Option<Revision>,
     /// The sum of the hashes of the writes since [`Self::take_write_hash`].
     write_hash: u64,
+    rows_scanned: Cell<usize>,
 }
 
 #[derive(Debug)]
@@ -155,6 +156,7 @@ impl<V: View> Overlay<V> {
             cache: RefCell::new(cache),
             shared_revision: None,
             write_hash: 0,
+            rows_scanned: Cell::new(0),
         }
     }
 
@@ -179,6 +181,12 @@ impl<V: View> Overlay<V> {
     #[doc(hidden)]
     pub fn take_write_hash(&mut self) -> u64 {
         std::mem::take(&mut self.write_hash)
+    }
+
+    /// Returns how many rows all scans have returned, also those that the overlay itself holds. No rule may depend on it.
+    #[doc(hidden)]
+    pub fn rows_scanned(&self) -> usize {
+        self.rows_scanned.get()
     }
 
     fn hash_write(&mut self, kind: u64, key: &[u8], operand: &[u8]) {
@@ -423,6 +431,7 @@ impl<V: View> View for Overlay<V> {
             }
         }
         merge.rest();
+        self.rows_scanned.set(self.rows_scanned.get() + merge.pairs.len());
         Ok(merge.pairs)
     }
 }

@@ -63,7 +63,7 @@ use crate::chat::files::{
 };
 use crate::chat::history::periods::PeriodsRow;
 use crate::chat::history::times::BackdatedRow;
-use crate::chat::invitations::{InvitationCountRow, InvitationRow, UserInvitationRow};
+use crate::chat::invitations::{InvitationBoundRow, InvitationCountRow, InvitationRow, UserInvitationRow};
 use crate::chat::invite_links::InviteLinkRow;
 use crate::chat::mentions::edited::{EditMentionRow, EverMentionedRow};
 use crate::chat::mentions::groups::UserGroupRow;
@@ -486,6 +486,9 @@ keys! {
     Ban { room: RoomId, user: UserId } = 0x26, BanRow = 61, Room => ban / 8;
     /// A user who is invited to the room.
     Invitation { room: RoomId, user: UserId } = 0x27, InvitationRow = 62, Room => invitation / 8;
+    /// An upper bound on the invitations of a room that has had many.
+    #[doc(hidden)]
+    InvitationBound { room: RoomId } = 0x46, InvitationBoundRow = 15, Room;
 
     /// The parts of the room's history that the user may read. The row outlives the membership.
     #[doc(hidden)]

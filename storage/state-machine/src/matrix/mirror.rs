@@ -436,6 +436,8 @@ impl<V: View> Timeline<'_, '_, V> {
         // In a Matrix room, a level outlives the membership.
         match role {
             Some(role) if !(is_matrix && account.is_guest.0) => self.mirror_role(user, role, is_matrix),
+            // A native room lists only members, and this user has never been one.
+            None if is_invited && before.is_none() && self.context.version >= SMALL_STEPS => Ok(()),
             None if !is_matrix => self.mirror_role(user, Role::Member, is_matrix),
             _ => Ok(()),
         }

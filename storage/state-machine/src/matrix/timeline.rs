@@ -289,7 +289,7 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
             },
             is_forgotten: matches!(membership, Membership::Leave | Membership::Ban)
                 && before.is_some_and(|row| row.is_forgotten),
-            is_direct: read.room(room)?.kind == RoomKind::Direct,
+            is_direct: self.row.is_native && read.room(room)?.kind == RoomKind::Direct,
             returned: before.map(|before| before.returned).unwrap_or_default(),
         };
         if let Some(invited) = before.filter(|_| was(Membership::Invite)) {
@@ -309,7 +309,10 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         self.row.invited += u64::from(membership == Membership::Invite);
         self.row.invited -= u64::from(was(Membership::Invite));
         self.context.put_invisible(at::MatrixMember { user, room }, &row);
-        if !is_joined {
+        // Nobody has receipts before their first event, except in the backfill of a native room.
+        let is_new = before.is_none() && (!self.row.is_native || membership == Membership::Invite);
+        let may_have_receipts = !is_new || self.context.version < SMALL_STEPS;
+        if !is_joined && may_have_receipts {
             self.context.delete_invisible(at::MatrixReceipts { room, user });
             if self.context.read().row(at::ReplacedReceipts { room, user })?.is_some() {
                 self.context.delete_invisible(at::ReplacedReceipts { room, user });

@@ -166,3 +166,19 @@ fn three_kinds_of_work_take_turns() {
     finish(&mut world, 0);
     assert_eq!(count(&world, |key| matches!(key, Key::CleanupTurn(_))), 0);
 }
+
+#[test]
+fn a_direct_room_is_found_without_looking_up_unshared_rooms() {
+    let mut world = world_with(&["@ben create-room ours direct members=ada"], 50);
+    for n in 0..50 {
+        apply_lines(&mut world, &[&format!("@ben create-room b{n} group")]);
+    }
+    let view = super::Counting::new(&world);
+    let outcome = super::apply(
+        &mut super::Overlay::new(&view),
+        EntryMeta::default(),
+        envelope("@ben direct ada"),
+    );
+    assert!(format!("{:?}", outcome.unwrap().response.unwrap()).contains("ours"));
+    assert!(view.gets.get() < 50, "{}", view.gets.get());
+}

@@ -1,7 +1,7 @@
 //! Tests that commands on rooms stay short with many members and invitations.
 
 use quorate_state_machine::engine::keys::Key;
-use quorate_state_machine::{Caller, Epoch, GetPosition, Overlay, Position, SpaceId, apply};
+use quorate_state_machine::{Caller, Command, Epoch, GetPosition, Overlay, Position, SpaceId, apply};
 
 use super::undo::undelete;
 use super::{at, finish, leader_step};
@@ -136,6 +136,34 @@ fn a_users_invitations_are_limited_without_reading_them() {
         ("invite r1001 zoe", false),
         ("@zoe put-member r1 zoe", true),
         ("invite r1001 zoe", true),
+    ] {
+        assert_eq!(run(&mut world, 0, line).response.is_ok(), is_accepted, "{line}");
+    }
+}
+
+#[test]
+fn a_rooms_invitations_are_limited_without_reading_them() {
+    let mut world = world_after((0..1002).map(|number| format!("create-user u{number}")));
+    let mut policy = envelope("set-policy messages=1000");
+    if let Command::UpdatePolicy(update) = &mut policy.command {
+        update.users.add_members = Some(false);
+    }
+    world.apply(at(0), &policy).response.unwrap();
+    let names: Vec<String> = (0..998).map(|number| format!("u{number}")).collect();
+    let create = envelope(&format!("@zoe create-room hall group members={}", names.join(",")));
+    let mut state = Overlay::new(world.memory.snapshot());
+    apply(&mut state, at(0), create).unwrap().response.unwrap();
+    assert!(state.rows_scanned() < 3 * names.len(), "{}", state.rows_scanned());
+    world.memory.write(state.into_changes());
+
+    run(&mut world, 0, "invite hall u998").response.unwrap();
+    assert!(rows_scanned(&world, "invite hall u999") < 20);
+    for (line, is_accepted) in [
+        ("invite hall u999", true),
+        ("invite hall u1000", false),
+        ("@u0 put-member hall u0", true),
+        ("invite hall u1000", true),
+        ("invite hall u1001", false),
     ] {
         assert_eq!(run(&mut world, 0, line).response.is_ok(), is_accepted, "{line}");
     }
