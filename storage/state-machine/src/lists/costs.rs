@@ -7,7 +7,9 @@ use crate::matrix::EditKeyBackup;
 
 /// A command that changes one thing, with its caller, its idempotency key, the journal and the audit.
 const PLAIN: usize = 50;
-/// A frequent command that is seldom long, such as one that may tell a user's rooms of a device.
+/// An everyday command that seldom does a step, such as a sign-in. The proposer must take it as light.
+const EVERYDAY: usize = 70;
+/// A command that changes several things.
 const MEDIUM: usize = 200;
 /// A command that may do a step of larger work.
 const STEP: usize = 1000;
@@ -38,12 +40,16 @@ impl Command {
             }
             Command::PutRecord(it) => PLAIN + it.value.len() / ROW_BYTES,
             Command::PutUserGroup(it) => PLAIN + it.members.as_ref().map_or(0, Vec::len),
-            Command::SignInWithLogin(it) => MEDIUM + 30 * it.rooms.len(),
-            Command::SendToDevices(it) => PLAIN + it.messages.values().map(|to| 10 + 5 * to.len()).sum::<usize>(),
-            Command::UploadKeys(it) => MEDIUM + 2 * it.one_time.len(),
+            Command::SignInWithLogin(it) => EVERYDAY + 10 * it.rooms.len(),
+            Command::SendToDevices(it) => {
+                let devices = it.messages.values().flat_map(|to| to.keys());
+                let copies: usize = devices.map(|id| if id == "*" { 5 } else { 1 }).sum();
+                25 + 10 * it.messages.len() + 5 * copies
+            }
+            Command::UploadKeys(it) => EVERYDAY + 2 * it.one_time.len(),
             Command::ClaimKeys(it) => PLAIN + 8 * it.wanted.len(),
             Command::EditKeyBackup(EditKeyBackup::PutKeys { keys, .. }) => PLAIN + 4 * keys.len(),
-            Command::TakeDeliveries(it) => MEDIUM + 2 * it.max as usize,
+            Command::TakeDeliveries(it) => EVERYDAY + it.max as usize / 4,
             Command::SettleDeliveries(it) => PLAIN + it.acks.len() + it.nacks.len() + it.unsent.len(),
             Command::AckDeliveries(it) => PLAIN + it.ids.len(),
             Command::ExtendDeliveries(it) => PLAIN + it.ids.len(),
@@ -62,12 +68,12 @@ impl Command {
             | Command::RedeemCode(_)
             | Command::RefreshSession(_)
             | Command::EndSession(_)
-            | Command::EndOneSession(_)
-            | Command::SetPassword(_)
-            | Command::ChangePassword(_)
-            | Command::ChangePasswordKeepingDevices(_) => MEDIUM,
+            | Command::EndOneSession(_) => EVERYDAY,
+            Command::SetPassword(_) | Command::ChangePassword(_) | Command::ChangePasswordKeepingDevices(_) => MEDIUM,
             Command::AdvanceRedactions(_) | Command::PutAppService(_) | Command::PutBridge(_) => STEP,
-            Command::DeleteUser(_) | Command::EraseUser(_) | Command::UpgradeRoom(_) | Command::Undelete(_) => 3 * STEP,
+            Command::DeleteUser(_) | Command::EraseUser(_) | Command::Undelete(_) => 3 * STEP,
+            // It may copy 2,000 bans, so two must not share a log entry.
+            Command::UpgradeRoom(_) => 10 * STEP,
             _ if self.traits().long => STEP,
             _ => PLAIN,
         }

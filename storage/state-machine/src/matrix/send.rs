@@ -19,7 +19,7 @@ use super::content::{self, EVENT_BYTES_MAX};
 use super::rows::SentTransactionRow;
 use super::{NativeRoom, devices, uploads, users};
 use crate::access::event_ids::{EventId, Point};
-use crate::access::event_kinds::{CREATE, MEMBER, MESSAGE, REDACTION};
+use crate::access::event_kinds::{CREATE, MEMBER, MESSAGE, POWER_LEVELS, REDACTION};
 use crate::access::room_state::{self, Transaction};
 use crate::chat::posting;
 use crate::engine::prelude::*;
@@ -53,7 +53,10 @@ pub struct SendEvent {
 impl SendEvent {
     /// Estimates the rows that the content adds to the cost. Each user whom it names may get a mention or a role.
     pub(crate) fn estimated_rows(&self) -> usize {
-        self.content.len() / 256 + 8 * self.content.matches("\"@").count()
+        // New levels also change the users whom they no longer name. An edit that mentions the room marks its members.
+        let reaches_members = self.kind == POWER_LEVELS
+            || (self.content.contains("\"m.new_content\"") && self.content.contains("\"room\":true"));
+        3000 * usize::from(reaches_members) + self.content.len() / 256 + 8 * self.content.matches("\"@").count()
     }
 
     /// Creates an event that is neither state nor a redaction.

@@ -8,7 +8,8 @@ use std::ops::Range;
 
 use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::{
-    Caller, Command, CreateRoom, EntryMeta, Envelope, ListUsers, Overlay, PutMember, RoomKind, VERSION_MAX, apply,
+    Caller, Command, CreateRoom, EntryMeta, Envelope, Invite, ListUsers, OpenSession, Overlay, PutMember, RoomKind,
+    TokenHash, VERSION_MAX, apply,
 };
 
 use super::Counting;
@@ -33,10 +34,31 @@ const GROWING: &[&str] = &[
     "RaiseVersion EnableMatrix ContinueCleanup PrepareDiskErasure TrimRoom AdvanceRedactions SuspendUser TakeDeliveries",
 ];
 
+/// The further commands that grow with invitations, sessions or hooks.
+const GROWING_WITH_EXTRAS: &[&str] = &["BlockUser PutAccountData PutHook ChangePasswordKeepingDevices"];
+/// The estimate of an everyday command is for its usual case. If it may grow, it is held against this one.
+const GROWING_COST_MIN: usize = 200;
+
+type Grow = fn(&World, Range<usize>) -> Vec<Envelope>;
+
+#[test]
+fn everyday_commands_are_light() {
+    for line in ["send r hello", "sign-in ada 1", "bus-take g taker=1", "invite r ada"] {
+        assert!(envelope(line).command.cost() < 100, "{line}");
+    }
+}
+
 #[test]
 fn no_command_outgrows_its_cost() {
     let is_long = std::env::var_os("QUORATE_TEST_LONG").is_some();
-    let sizes = if is_long { [70, 140] } else { [1, 6] };
+    check(if is_long { [70, 140] } else { [1, 6] }, more_chat, GROWING);
+    if is_long {
+        // Fewer than eight invitations are counted by reading them.
+        check([10, 20], more_extras, &[GROWING, GROWING_WITH_EXTRAS].concat());
+    }
+}
+
+fn check(sizes: [usize; 2], grow: Grow, growing: &[&str]) {
     let (chapters, mut offenders) = (chapters(VERSION_MAX), Vec::new());
     let mut starts = find_starts(&chapters);
     let bus = (0..sizes[1]).map(|n| [format!("put-record c more{n} 1"), format!("lock more{n} a")]);
@@ -45,13 +67,14 @@ fn no_command_outgrows_its_cost() {
         // Take the heaviest example that still succeeds in the larger states.
         let mut examples = starts.remove(name).unwrap_or_default();
         examples.sort_by_cached_key(|it| Reverse(rows(&it.world, it.chapter[it.at].0, &it.chapter[it.at].1)));
-        let Some((cost, [small, large])) = examples.iter().find_map(|it| measure(it, sizes, &bus)) else {
+        let Some((cost, [small, large])) = examples.iter().find_map(|it| measure(it, sizes, grow, &bus)) else {
             offenders.push(format!(
                 "{name}: the recorded log has no example that succeeds at both sizes"
             ));
             continue;
         };
-        let may_grow = GROWING.iter().flat_map(|names| names.split(' ')).any(|it| it == name);
+        let may_grow = growing.iter().flat_map(|names| names.split(' ')).any(|it| it == name);
+        let cost = if may_grow { cost.max(GROWING_COST_MIN) } else { cost };
         let grows = large >= small + (sizes[1] - sizes[0]);
         if (grows && !may_grow) || large.max(small) > TOLERANCE * cost {
             offenders.push(format!("{name}: {small} and {large} rows, at a cost of {cost}"));
@@ -69,15 +92,22 @@ pub(super) fn rows(world: &World, meta: EntryMeta, command: &Envelope) -> Option
     let view = Counting::new(world);
     let mut state = Overlay::new(&view);
     let outcome = apply(&mut state, meta, command.clone()).unwrap();
-    let rows = state.into_changes().len() + view.gets.get() + view.scans.get() + view.pairs.get();
+    // A command also scans rows that it has written itself.
+    let scanned = view.pairs.get().max(state.rows_scanned());
+    let rows = state.into_changes().len() + view.gets.get() + view.scans.get() + scanned;
     (outcome.response.is_ok() && !outcome.replayed).then_some(rows)
 }
 
 /// Returns the estimate, and the rows at both sizes.
-fn measure(start: &Start<'_>, [small, large]: [usize; 2], bus: &[[Envelope; 2]]) -> Option<(usize, [usize; 2])> {
+fn measure(
+    start: &Start<'_>,
+    [small, large]: [usize; 2],
+    grow: Grow,
+    bus: &[[Envelope; 2]],
+) -> Option<(usize, [usize; 2])> {
     let (mut world, (meta, command)) = (start.world.clone(), &start.chapter[start.at]);
     let mut rows_with = |numbers: Range<usize>| {
-        let more = [more_chat(&start.world, numbers.clone()), bus[numbers].concat()].concat();
+        let more = [grow(&start.world, numbers.clone()), bus[numbers].concat()].concat();
         // Some are refused, such as a third member of a direct room.
         let outcomes = world.entry(*meta, &more);
         let accepted = outcomes.iter().filter(|it| it.response.is_ok()).count();
@@ -118,6 +148,46 @@ fn more_chat(world: &World, numbers: Range<usize>) -> Vec<Envelope> {
                 role: None,
             };
             commands.extend([root(join.into()), send_text(room, "more")]);
+        }
+    }
+    commands
+}
+
+/// Like [`more_chat`], with invitations instead of memberships. Each number also adds a hook, and a session for each user.
+fn more_extras(world: &World, numbers: Range<usize>) -> Vec<Envelope> {
+    let invite = |room: String, user: String| {
+        root(
+            Invite {
+                room,
+                user,
+                invited: true,
+            }
+            .into(),
+        )
+    };
+    let mut commands = Vec::new();
+    for more in more_chat(world, numbers) {
+        match more.command {
+            Command::PutMember(join) => commands.push(invite(join.room, join.user)),
+            Command::CreateRoom(mut create) => {
+                let (room, users) = (create.room.clone(), std::mem::take(&mut create.members));
+                commands.extend([
+                    root(create.into()),
+                    envelope(&format!("bus-hook {room} https://a.example")),
+                ]);
+                for (index, user) in users.into_iter().enumerate() {
+                    let mut token = [index as u8; 32];
+                    token[..room.len()].copy_from_slice(room.as_bytes());
+                    let session = OpenSession {
+                        user: user.clone(),
+                        token: TokenHash(token),
+                        device: None,
+                        ttl_ms: 60_000,
+                    };
+                    commands.extend([invite(room.clone(), user), root(session.into())]);
+                }
+            }
+            other => commands.push(root(other)),
         }
     }
     commands
