@@ -60,19 +60,26 @@ pub struct Event {
     pub process: Process,
     #[serde(rename = "type")]
     pub kind: Kind,
+    /// The operation, such as [`SEND`] or `register.cas`. For the nemesis: the kind of fault, `quiet` or `settings`.
     pub f: String,
+    /// The room, register, lock or other thing that the operation concerns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
+    /// Depends on `f`. A fault has `{"fault": N, "step": "begin" or "heal", "what", "nodes", "since_ns"}`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<Value>,
+    /// Where the answer puts a message, or how far the room was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seq: Option<u64>,
+    /// The revision in the answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rev: Option<u64>,
     /// The time since the history began, on a monotonic clock.
     pub time_ns: u64,
+    /// The node that was asked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<u64>,
+    /// Why the operation failed, or why its outcome is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
 }

@@ -1,4 +1,12 @@
 //! Exports a history as EDN for Jepsen's checkers and Knossos: one map per line, in history order.
+//!
+//! ```text
+//! {:index 2, :process 0, :type :invoke, :f :cas, :value ["a" "b"], :time 6, :event 5}
+//! {:index 3, :process :nemesis, :type :info, :f :kill, :value {"fault" 3, "step" "begin"}, :time 7, :event 6}
+//! ```
+//!
+//! With `--key` of a register this is a `cas-register` history: `:read`, `:write`, and `:cas` of `[old new]`. Without
+//! `--key` the value of an event with a key is `[key value]`, as in `jepsen.independent`. `:event` is our `index`.
 
 use std::collections::HashMap;
 use std::fmt::Write as _;

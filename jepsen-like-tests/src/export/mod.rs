@@ -1,4 +1,4 @@
-//! Exports histories in the formats of other checkers. docs/testing/histories.md describes both formats.
+//! Exports histories in the formats of other checkers. Each module describes its format.
 
 pub mod edn;
 pub mod porcupine;

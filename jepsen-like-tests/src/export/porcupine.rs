@@ -1,5 +1,9 @@
 //! Exports a history as events for Porcupine (Go), one per line: a call and a return for each operation that may have
 //! taken effect.
+//!
+//! A line has `client_id`, `kind` (`"call"` or `"return"`), `id` of the operation, `key` to partition by, and `value`:
+//! `{"op": "read" | "write" | "cas" | …, "value": …}`, then `{"value": …, "seq"?, "rev"?}`. Failed operations and
+//! `drain` are left out. Unknown ones return last with `{"unknown": true}`; a model must allow any outcome for them.
 
 use std::collections::HashMap;
 use std::io::Write;
