@@ -7,6 +7,12 @@
 //! Start reading at [`cluster::Cluster`], which starts, breaks and repairs a cluster. [`chat`] and [`load`] write
 //! and read meanwhile, and record a [`history`]. [`checker`] decides whether that history is valid. The tests
 //! themselves are in `tests/process`.
+//!
+//! To extend torture, add one of these:
+//!
+//! - a `Fault` to `nemesis::all()`;
+//! - a `Workload` to `workloads::all()`, or to `workloads::controls()` if it must fail;
+//! - a `Checker` to `checker::all()` and to its workload's `checkers()`. It must skip the operations of other checkers.
 
 pub mod chat;
 pub mod checker;

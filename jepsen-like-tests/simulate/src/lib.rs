@@ -7,6 +7,12 @@
 //!
 //! Start reading at [`run`], then `node.rs` (a node), `clients` (the workloads), `faults.rs` (the faults) and
 //! `invariants` (the checks after every step).
+//!
+//! To extend the simulation, add one of these. A new fault or client changes the runs of old seeds.
+//!
+//! - a fault to `faults::Fault`, with its weight in `draw_fault` and its effect in `world.rs`;
+//! - an `Invariant` to `invariants/mod.rs`, with a test that violates it;
+//! - a client to `clients/`.
 
 mod clients;
 mod disk;
