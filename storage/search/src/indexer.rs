@@ -126,13 +126,13 @@ fn run_indexer(
         let is_wanted = shared.throttle.wanted() > mark.revision;
         let backlog = shared.read(|view| backlog(view, options.space, Revision(mark.revision), behind))?;
         // A full step is worth a longer wait, because its segment needs fewer merges.
-        let patience = if backlog >= options.behind_changes_max / 2 {
+        let stretch = if backlog >= options.behind_changes_max / 2 {
             2
         } else {
             1
         };
         let is_pressing =
-            is_wanted || backlog >= options.behind_changes_max || current_at.elapsed() / patience >= options.behind_max;
+            is_wanted || backlog >= options.behind_changes_max || current_at.elapsed() / stretch >= options.behind_max;
         let is_due = !mark.is_built() || mark.has_deferred || (behind > 0 && is_pressing);
         // After a crash the state may be behind the index. Wait until it has caught up, or the initial build would skip
         // the messages that the state still lacks.
