@@ -48,7 +48,7 @@ use crate::cluster::admin::unexpected;
 use crate::cluster::builds::Builds;
 use crate::cluster::failover::Failover;
 use crate::cluster::leadership::contact::LeaderContact;
-use crate::cluster::leadership::preference::Preferred;
+use crate::cluster::leadership::preferred::Preferred;
 use crate::cluster::own_auth::OwnAuth;
 use crate::cluster::reconfiguration::progress::Changes;
 use crate::cluster::reports::Reports;

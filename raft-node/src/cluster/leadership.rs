@@ -4,6 +4,7 @@ mod confirmation;
 pub(crate) mod contact;
 #[doc(hidden)]
 pub mod preference;
+pub(crate) mod preferred;
 
 use std::time::Duration;
 

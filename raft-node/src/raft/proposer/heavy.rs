@@ -192,19 +192,19 @@ impl<T> Heavy<T> {
     ) -> Option<(Vec<T>, Shares)> {
         let is_contended = self.is_contended(now);
         let rows_max = if is_contended { self.short_rows } else { ENTRY_ROWS_MAX };
-        let (mut commands, mut shares, mut place) = (Vec::new(), Shares::default(), 0);
-        while let Some(&user) = self.turns.get(place).filter(|_| shares.rows < rows_max) {
+        let (mut commands, mut shares, mut turn) = (Vec::new(), Shares::default(), 0);
+        while let Some(&user) = self.turns.get(turn).filter(|_| shares.rows < rows_max) {
             let line = &self.lines[&user];
             let rests = is_contended && line.ready_at(now).is_none_or(|at| now < at);
             if rests || light_since.is_some_and(|since| since <= line.jobs[0].waiting.since) {
-                place += 1;
+                turn += 1;
                 continue;
             }
             if is_contended && shares.rows > 0 && shares.rows + line.jobs[0].rows > rows_max {
                 break;
             }
             let job = self.remove(user, VecDeque::pop_front);
-            self.turns.remove(place);
+            self.turns.remove(turn);
             if !self.lines[&user].jobs.is_empty() {
                 self.turns.push_back(user);
             }

@@ -458,7 +458,7 @@ keys! {
     Renames {} = 0x8f, RenamesRow = 15, Nothing;
     /// A change of a profile or of keys that has yet to reach some of the user's rooms.
     #[doc(hidden)]
-    Spreading { rev: Revision, user: UserId, news: u32 } = 0x9e, SpreadingRow = 15, Nothing;
+    Spreading { rev: Revision, user: UserId, subject: u32 } = 0x9e, SpreadingRow = 15, Nothing;
     /// A session that the application service with this token has opened.
     #[doc(hidden)]
     ServiceSession { service: TokenHash, began: Revision } = 0x8c, ServiceSessionRow = 15, Nothing;

@@ -219,7 +219,7 @@ fn profile_changed<V: View>(context: &mut Context<'_, V>, user: UserId) -> Resul
     };
     let (earlier, profile_rev) = (row.profile_rev.0, Since(context.rev));
     context.put_invisible(at::MatrixUser { user }, &MatrixUserRow { profile_rev, ..row });
-    spreading::begin(context, user, spreading::News::Profile, earlier)
+    spreading::begin(context, user, spreading::Subject::Profile, earlier)
 }
 
 /// Gives a member's event the current profile.

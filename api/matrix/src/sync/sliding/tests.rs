@@ -149,7 +149,7 @@ fn a_count_reuses_the_timeline_and_the_last_decision_only_while_they_hold() {
     let member = |content: serde_json::Value| SendEvent::state(room, "m.room.member", "@bob:localhost", &content);
     store.apply(ada(), member(json!({ "membership": "invite" })));
     store.apply(bob.clone(), member(json!({ "membership": "join" })));
-    // Returns Bob's counts after these messages, and the rows that his sync has read.
+    // Returns Bob's counts after these messages, and the rows that the sync has read.
     let sync_after = |store: &mut Store, texts: &[&str]| {
         let since = store.ask(ada(), ReadMatrix::new(false, |state| Ok(state.position.revision)));
         for text in texts {

@@ -69,7 +69,7 @@ impl Erasure<'_> {
         self.wait_for_readers()?;
         let (mut findings, mut cuts) = (BTreeMap::new(), Cuts::new());
         for _ in 0..ROUNDS_MAX {
-            let tables = self.survey(scratch, &mut clean, &mut findings)?;
+            let tables = self.inspect_tables(scratch, &mut clean, &mut findings)?;
             let Some(highest) = tables.iter().find(|table| !clean.contains(&table.number)) else {
                 *clean = tables.iter().map(|table| table.number).collect();
                 return Ok(());
@@ -100,7 +100,7 @@ impl Erasure<'_> {
     }
 
     /// Returns the tables from level 1 on, and adds each new one to `clean` or `findings`.
-    fn survey(
+    fn inspect_tables(
         &self,
         scratch: &Path,
         clean: &mut BTreeSet<u64>,

@@ -7,7 +7,7 @@ use crate::engine::version::SMALL_STEPS;
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::matrix::PutAccountData;
 use crate::matrix::create::NAME_PREFIX;
-use crate::matrix::mirror::spreading::{self, News};
+use crate::matrix::mirror::spreading::{self, Subject};
 use crate::matrix::timeline::Timeline;
 
 /// Below [`SMALL_STEPS`], only this many rooms are told.
@@ -29,7 +29,7 @@ pub(crate) fn announce<V: View>(context: &mut Context<'_, V>, user: UserId) -> R
     context.put(at::MatrixUser { user }, &account);
     wake(context, user);
     if context.version >= SMALL_STEPS {
-        return spreading::begin(context, user, News::Keys, earlier);
+        return spreading::begin(context, user, Subject::Keys, earlier);
     }
     let read = context.read();
     let names = [NAME_PREFIX.to_owned(), format!("{NAME_PREFIX}{}", char::MAX)];
@@ -43,11 +43,11 @@ pub(crate) fn announce<V: View>(context: &mut Context<'_, V>, user: UserId) -> R
     rooms.extend(known.into_iter().flatten().take(ROOMS_MAX - rooms.len()));
     rooms
         .into_iter()
-        .try_for_each(|room| tell(context, room, user, earlier))
+        .try_for_each(|room| emit_in_room(context, room, user, earlier))
 }
 
 /// Records the change in one room, in place of the user's previous change, which had the revision `earlier`.
-pub(crate) fn tell<V: View>(
+pub(crate) fn emit_in_room<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     user: UserId,

@@ -9,14 +9,14 @@ use crate::matrix::devices::key_changes;
 const STEP_ROWS_MAX: usize = 1000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) enum News {
+pub(crate) enum Subject {
     Profile,
     Keys,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct SpreadingRow {
-    pub(crate) news: News,
+    pub(crate) subject: Subject,
     /// The revision of the user's previous change of this kind.
     earlier: Revision,
     /// The first room that has not been told.
@@ -26,19 +26,19 @@ pub(crate) struct SpreadingRow {
 pub(crate) fn begin<V: View>(
     context: &mut Context<'_, V>,
     user: UserId,
-    news: News,
+    subject: Subject,
     earlier: Revision,
 ) -> Result<(), Fatal> {
     let [replaced, key] = [earlier, context.rev].map(|rev| at::Spreading {
         rev,
         user,
-        news: news as u32,
+        subject: subject as u32,
     });
     if context.read().row(replaced)?.is_some() {
         context.delete_invisible(replaced);
     }
     let next = RoomId(0);
-    step(context, key, SpreadingRow { news, earlier, next })
+    step(context, key, SpreadingRow { subject, earlier, next })
 }
 
 /// Does a step of the oldest task, if there is one.
@@ -53,22 +53,22 @@ pub(crate) fn continue_next<V: View>(context: &mut Context<'_, V>) -> Result<(),
 }
 
 fn step<V: View>(context: &mut Context<'_, V>, key: at::Spreading, task: SpreadingRow) -> Result<(), Fatal> {
-    let room_rows = match task.news {
-        News::Profile => 20,
-        News::Keys => 8,
+    let room_rows = match task.subject {
+        Subject::Profile => 20,
+        Subject::Keys => 8,
     };
     let (user, rooms_max) = (key.user, (STEP_ROWS_MAX - context.spread_rows) / room_rows);
     let [from, to] = [task.next, RoomId(u64::MAX)].map(|room| at::MatrixMember { user, room });
     let mut rows = context.read().rows(from..to, false, rooms_max + 1)?.into_iter();
     for (at::MatrixMember { room, .. }, member) in rows.by_ref().take(rooms_max) {
         context.spread_rows += room_rows;
-        match (task.news, member.membership) {
-            (News::Profile, Membership::Join) if is_listed(&context.read(), room, user)? => {
+        match (task.subject, member.membership) {
+            (Subject::Profile, Membership::Join) if is_listed(&context.read(), room, user)? => {
                 super::show_profile(context, room, user)?;
             }
             // Members also encrypt for those who are invited.
-            (News::Keys, Membership::Join | Membership::Invite) => {
-                key_changes::tell(context, room, user, task.earlier)?
+            (Subject::Keys, Membership::Join | Membership::Invite) => {
+                key_changes::emit_in_room(context, room, user, task.earlier)?
             }
             _ => {}
         }

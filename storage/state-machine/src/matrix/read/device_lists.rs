@@ -9,7 +9,7 @@ use crate::access::history::Membership;
 use crate::access::room_state;
 use crate::engine::prelude::*;
 use crate::matrix::devices::cross_signing::UserSignatureRow;
-use crate::matrix::mirror::spreading::News;
+use crate::matrix::mirror::spreading::Subject;
 use crate::matrix::{PutAccountData, users};
 
 /// A user who joins an unencrypted room is told of its members only if it has at most this many.
@@ -66,10 +66,10 @@ impl Snapshot<'_> {
 
     /// Finds the changes that have yet to reach the caller's rooms. Those beyond the limit come with their steps.
     fn find_spreading(&self, since: Revision, found: &mut Found) -> Result<(), Fatal> {
-        let (read, user, news) = (&self.read, UserId::ROOT, 0);
-        let [from, to] = [Point::after(since).rev, Point::END.rev].map(|rev| at::Spreading { rev, user, news });
+        let (read, user, subject) = (&self.read, UserId::ROOT, 0);
+        let [from, to] = [Point::after(since).rev, Point::END.rev].map(|rev| at::Spreading { rev, user, subject });
         let mut tasks = read.rows(from..to, false, SHARED_ROOM_READS_MAX)?;
-        tasks.retain(|(key, task)| task.news == News::Keys && !found.changed.contains(&key.user));
+        tasks.retain(|(key, task)| task.subject == Subject::Keys && !found.changed.contains(&key.user));
         if tasks.is_empty() {
             return Ok(());
         }
