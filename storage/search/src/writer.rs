@@ -17,10 +17,10 @@ use crate::segment::NewSegment;
 /// The memory use at which a segment is written to disk. A full step of messages with 256 bytes fits.
 const SEGMENT_MEMORY_BYTES: usize = 96 << 20;
 const WRITER_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Segments with more messages are not merged with others, so the largest segments have about 8 times this many. The
+/// Segments with so many messages are not merged with others, so the largest segments have about twice as many. The
 /// limit exists because a redaction rewrites its whole segment, and because a search may overrun its deadline by the
 /// time that one segment takes.
-const MERGED_MESSAGES_MAX: usize = 250_000;
+const MERGED_MESSAGES_MAX: usize = 750_000;
 /// The segment of a full step has more messages than this. Merging such segments costs about as much as writing them,
 /// so that waits until the index has more than `SEGMENTS_WANTED`. Each segment needs open files, and time in each search.
 const FULL_STEP_MESSAGES: usize = 90_000;
@@ -233,19 +233,19 @@ impl Writer {
         if self.segments.len() <= SEGMENTS_WANTED {
             return None;
         }
-        let sizes = FULL_STEP_MESSAGES + 1..=MERGED_MESSAGES_MAX;
+        let sizes = FULL_STEP_MESSAGES + 1..MERGED_MESSAGES_MAX;
         let mut full = Vec::from_iter(
             idle.iter()
                 .filter(|segment| sizes.contains(&(segment.num_docs() as usize))),
         );
         let folder = &self.index.folder;
         full.sort_by_cached_key(|segment| folder.written_at(&segment.relative_path(SegmentComponent::Terms)));
-        Some(
-            full.get(..SEGMENTS_PER_MERGE)?
-                .iter()
-                .map(|segment| segment.id())
-                .collect(),
-        )
+        let mut messages = 0_usize;
+        let last = full.iter().position(|segment| {
+            messages += segment.num_docs() as usize;
+            messages >= MERGED_MESSAGES_MAX
+        })?;
+        Some(full[..=last].iter().map(|segment| segment.id()).collect())
     }
 
     pub(crate) fn has_merges(&self) -> bool {
@@ -283,9 +283,13 @@ impl Writer {
 
 #[cfg(test)]
 mod tests {
+    use quorate_state_machine::{RoomId, Seq};
+    use tantivy::Term;
+
     use super::*;
     use crate::Options;
     use crate::directory::IndexDirectory;
+    use crate::index::{Content, Message, WORDS};
 
     #[test]
     fn full_steps_are_merged_only_when_the_index_has_many_segments() {
@@ -298,5 +302,63 @@ mod tests {
         assert!(writer.merge_candidates().is_empty());
         writer.segments.push(full_step());
         assert_eq!(writer.merge_candidates().concat().len(), SEGMENTS_PER_MERGE);
+    }
+
+    #[test]
+    fn fifty_million_messages_need_few_segments_whatever_the_size_of_a_step() {
+        let dir = tempfile::tempdir().unwrap();
+        let index = Arc::new(Index::open(IndexDirectory::open(dir.path(), Arc::default()).unwrap()).unwrap());
+        let segment = |messages: u32| index.inner.new_segment_meta(SegmentId::generate_random(), messages);
+        for step in [32_000_u32, 60_000, 100_000] {
+            let mut writer = Writer::new(index.clone()).unwrap();
+            for _ in 0..50_000_000 / step {
+                writer.segments.push(segment(step));
+                while let Some(merged) = writer.merge_candidates().pop() {
+                    let before = writer.messages();
+                    writer.segments.retain(|segment| !merged.contains(&segment.id()));
+                    let messages = before - writer.messages();
+                    writer.segments.push(segment(messages as u32));
+                }
+            }
+            assert!(writer.segments.len() <= 80, "{step}: {}", writer.segments.len());
+        }
+    }
+
+    #[test]
+    fn edits_during_merges_keep_each_message_once_and_an_erasure_removes_the_old_words() {
+        let dir = tempfile::tempdir().unwrap();
+        let index = Arc::new(Index::open(IndexDirectory::open(dir.path(), Arc::default()).unwrap()).unwrap());
+        let mut writer = Writer::new(index.clone()).unwrap();
+        let message = |seq: u64, text: &str| Message {
+            numbers: [1, seq, 1, seq],
+            content: Content::Full {
+                text: text.to_owned(),
+                file_names: String::new(),
+                tags: Box::default(),
+            },
+        };
+        for seq in 2..=20_u64 {
+            writer.remove(vec![RoomDeletions {
+                room: RoomId(1),
+                below: Seq(1),
+                seqs: [Seq(seq - 1)].into(),
+            }]);
+            let messages = vec![message(seq - 1, "edited"), message(seq, "draft")];
+            writer.add(Batch { messages }).unwrap();
+            writer.commit("").unwrap();
+            assert_eq!(writer.messages(), seq);
+            writer.maintain(Duration::MAX, |_| true).unwrap();
+        }
+        writer.erasure = Some(Erasure::AwaitingMerges);
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while writer.erasure.is_some() {
+            assert!(Instant::now() < deadline);
+            writer.maintain(Duration::MAX, |_| true).unwrap();
+            std::thread::sleep(Duration::from_millis(1));
+        }
+        // This also counts deleted messages whose words are still in the files.
+        let searcher = index.searcher().unwrap();
+        let stored = |word: &str| searcher.doc_freq(&Term::from_field_text(WORDS, word)).unwrap();
+        assert_eq!((stored("edited"), stored("draft")), (19, 1));
     }
 }
