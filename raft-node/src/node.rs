@@ -71,6 +71,7 @@ use crate::peers::{MemberList, Pool, Purpose};
 use crate::raft::compaction::trigger::CompactionTrigger;
 use crate::raft::forwarded::ForwardedWrites;
 use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
+use crate::raft::proposer::weight::Weight;
 use crate::raft::proposer::{ProposeError, Proposer};
 use crate::raft::read_index::{ReadIndex, ReadIndexError, round_timeout};
 use crate::raft::server_changes::ServerChanges;
@@ -208,7 +209,7 @@ impl<S: StateStore> NodeCore<S> {
     // ---- writes ----
 
     pub(crate) async fn write_command(&self, command: Bytes, options: WriteOptions) -> Result<Outcome, ReplicaError> {
-        self.write_until(command, options, || self.stopping.is_cancelled())
+        self.write_until(command, None, options, || self.stopping.is_cancelled())
             .await
     }
 
@@ -226,6 +227,7 @@ impl<S: StateStore> NodeCore<S> {
     async fn write_until(
         &self,
         command: Bytes,
+        weight: Option<Weight>,
         options: WriteOptions,
         is_over: impl Fn() -> bool,
     ) -> Result<Outcome, ReplicaError> {
@@ -245,7 +247,7 @@ impl<S: StateStore> NodeCore<S> {
                         return Err(ReplicaError::DiskFull);
                     }
                     self.proposer
-                        .propose(command.clone(), deadline)
+                        .propose_weighed(command.clone(), weight, deadline)
                         .await
                         .map_err(|error| self.classify_error(error))
                 }
@@ -262,7 +264,7 @@ impl<S: StateStore> NodeCore<S> {
                 }
                 // Wait for the next leader, because a write that is sent to a lost one has an unknown outcome.
                 Some(_) if self.failover.is_lost(self.vote()) => Err(Attempt::Retry),
-                Some(leader) => self.forward(leader, command.clone(), deadline).await,
+                Some(leader) => Box::pin(self.forward(leader, command.clone(), deadline)).await,
                 None => Err(Attempt::Retry),
             };
             match attempt {
@@ -577,7 +579,9 @@ impl<S: StateStore> Replica for NodeCore<S> {
             // Commands that add a record to the audit log are still written while the node shuts down.
             let is_note = matches!(envelope.command, Command::NoteAudit(_));
             let is_over = || self.stopping.is_cancelled() && !is_note;
-            let outcome = self.write_until(encoded.into(), options, is_over).await?;
+            let weight = Weight::of_decoded(Some(&envelope), encoded.len());
+            drop(envelope);
+            let outcome = self.write_until(encoded.into(), Some(weight), options, is_over).await?;
             let position = Position::after(outcome.epoch, SpaceId::MAIN, outcome.revision);
             Ok(WriteResult { outcome, position })
         })

@@ -148,7 +148,7 @@ impl Service {
     ) -> Result<Committed<Done>, Error> {
         let (request, event) = (context.request, self.audit.event_of(&command));
         let (mut envelope, options) = terms.into_envelope(context, command);
-        if event.is_some() || (self.replica.is_audited() && runs_audited_commands(&envelope.command)) {
+        if event.is_some() || (runs_audited_commands(&envelope.command) && self.replica.is_audited()) {
             envelope.request_id = self.audit.origin(request, context.is_anonymous).to_string();
         }
         let committed = self.propose(envelope, options, request.path_and_query()).await;

@@ -1,5 +1,8 @@
 //! The names of the API's headers, and the format of a position in them.
 
+use std::fmt::Arguments;
+use std::io::Write;
+
 use http::header::{HeaderName, HeaderValue};
 use quorate_state_machine::Position;
 
@@ -24,5 +27,23 @@ pub(crate) const X_USER: HeaderName = HeaderName::from_static("x-quorate-user");
 
 /// Returns the value of [`X_POSITION`].
 pub(crate) fn position_header(position: Position) -> HeaderValue {
-    HeaderValue::try_from(position.to_string()).expect("a position is digits and dots")
+    numbers_header(format_args!("{position}"))
+}
+
+/// Formats at most four numbers and their punctuation, with one allocation.
+pub(crate) fn numbers_header(numbers: Arguments<'_>) -> HeaderValue {
+    const BYTES_MAX: usize = 128;
+    let mut buffer = [0_u8; BYTES_MAX];
+    let mut rest = buffer.as_mut_slice();
+    rest.write_fmt(numbers).expect("four numbers fit");
+    let length = BYTES_MAX - rest.len();
+    HeaderValue::from_bytes(&buffer[..length]).expect("numbers are visible ASCII")
+}
+
+/// Allocates nothing for one digit, which most node ids have.
+pub(crate) fn number_header(number: u64) -> HeaderValue {
+    match usize::try_from(number) {
+        Ok(digit @ 0..=9) => HeaderValue::from_static(&"0123456789"[digit..=digit]),
+        _ => HeaderValue::from(number),
+    }
 }

@@ -57,7 +57,6 @@ pub(crate) async fn handle(
     let noted = credentials::noted(&parts.headers).filter(|_| operation.rate == RatePolicy::User);
     let rate = user_rate::verdict(&app, &parts, &operation).await;
     let mut meta = RequestMeta::of(&parts, &operation, rate);
-    let request_id = meta.request_id();
     let answered = AssertUnwindSafe(admit(&app, operation, &meta, parts, &mut body, handler))
         .catch_unwind()
         .await;
@@ -73,16 +72,17 @@ pub(crate) async fn handle(
                 RouteKind::Write(BodyKind::Streamed) => drain_in_background(body, meta.expects_continue),
                 _ => drain(body, meta.declared_bytes, meta.expects_continue).await,
             }
-            problem.into_response(&request_id)
+            problem.into_response(&meta.request_id())
         }
         Err(_panic) => {
             // The panic hook has already reported the panic and its location.
             let is_write = matches!(rule, RouteKind::Write(_));
-            Problem::internal("the request failed because of a bug in this node", is_write).into_response(&request_id)
+            Problem::internal("the request failed because of a bug in this node", is_write)
+                .into_response(&meta.request_id())
         }
     };
     let counted = count_response(&app, &meta, response).await;
-    let mut response = counted.unwrap_or_else(|problem| problem.into_response(&request_id));
+    let mut response = counted.unwrap_or_else(|problem| problem.into_response(&meta.request_id()));
     if response.status() == StatusCode::UNAUTHORIZED && meta.has_token {
         // RFC 6750, section 3.1.
         let challenge = HeaderValue::from_static("Bearer error=\"invalid_token\"");

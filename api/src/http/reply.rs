@@ -8,7 +8,7 @@ use quorate_service::dispatch::Committed;
 use quorate_state_machine::{MessageRef, Position};
 use serde::Serialize;
 
-use crate::http::header_names::{IDEMPOTENCY_REPLAYED, X_ACCEL_BUFFERING, X_POSITION, position_header};
+use crate::http::header_names::{IDEMPOTENCY_REPLAYED, X_ACCEL_BUFFERING, X_POSITION, numbers_header, position_header};
 use crate::http::json::Object;
 use crate::http::problem::Problem;
 use crate::render::message;
@@ -99,7 +99,7 @@ pub(crate) trait ResponseExt: Sized {
 
     /// Adds a strong ETag made from the entity's revision.
     fn with_etag(self, rev: u64) -> Self {
-        let tag = HeaderValue::try_from(format!("\"{rev}\"")).expect("a quoted number is visible ASCII");
+        let tag = numbers_header(format_args!("\"{rev}\""));
         self.with(header::ETAG, tag)
     }
 

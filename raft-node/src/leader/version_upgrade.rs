@@ -202,7 +202,11 @@ impl<S: StateStore> NodeCore<S> {
     /// Waits briefly for the cluster version that a command needs. A new cluster, or one whose last node was just
     /// upgraded, reaches it soon. The command must not be proposed earlier, because an older build could not read it.
     pub(crate) async fn await_version(&self, needed: u32, deadline: Instant) -> Result<(), ReplicaError> {
-        let awaited = self.await_version_for(needed, "this request", deadline).await;
+        if self.applied.borrow().version >= needed {
+            return Ok(());
+        }
+        // The box keeps the future of every write small.
+        let awaited = Box::pin(self.await_version_for(needed, "this request", deadline)).await;
         awaited.map_err(ReplicaError::NotReady)
     }
 

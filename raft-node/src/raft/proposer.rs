@@ -6,7 +6,7 @@ mod batcher;
 mod flow;
 mod heavy;
 pub(crate) mod queue;
-mod weight;
+pub(crate) mod weight;
 mod window;
 
 use std::collections::VecDeque;
@@ -171,11 +171,21 @@ impl Proposer {
 
     /// Proposes an encoded envelope on this node and waits until it is applied here.
     pub async fn propose(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
+        self.propose_weighed(command, None, deadline).await
+    }
+
+    /// Like [`Self::propose`]. A known `weight` saves decoding the command.
+    pub(crate) async fn propose_weighed(
+        &self,
+        command: Bytes,
+        weight: Option<Weight>,
+        deadline: Instant,
+    ) -> Result<Outcome, ProposeError> {
         if self.skipped.contains(&command) {
             tokio::time::sleep(SKIPPED_DELAY).await;
             return Err(ProposeError::Expired);
         }
-        let (weight, arrival) = (Weight::of(&command), Instant::now());
+        let (weight, arrival) = (weight.unwrap_or_else(|| Weight::of(&command)), Instant::now());
         let result = self.submit(command, weight, deadline).await;
         let is_refused = weight.rows > LIGHT_ROWS_MAX && matches!(result, Err(ProposeError::Overloaded));
         if is_refused && self.flow.lock().heavy.is_contended(Instant::now()) {

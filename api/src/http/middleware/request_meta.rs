@@ -11,7 +11,9 @@ use quorate_service::admission::rate_limit::Verdict;
 
 use super::access_log::{AccessLog, method_label};
 use super::user_rate::USER_POLICY;
-use crate::http::header_names::{X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM, X_USER, position_header};
+use crate::http::header_names::{
+    X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM, X_USER, number_header, position_header,
+};
 use crate::http::headers;
 use crate::http::operation::{Operation, RatePolicy, RouteKind};
 
@@ -78,12 +80,12 @@ impl RequestMeta {
     pub(super) fn add_common_headers(&self, service: &Service, headers: &mut HeaderMap) {
         let status = service.replica.status();
         headers.insert(X_REQUEST_ID, self.request_id.clone());
-        headers.insert(X_NODE, HeaderValue::from(status.node));
+        headers.insert(X_NODE, number_header(status.node));
         headers.insert(
             X_LEADER,
-            status.leader.map_or(HeaderValue::from_static(""), HeaderValue::from),
+            status.leader.map_or(HeaderValue::from_static(""), number_header),
         );
-        headers.insert(X_TERM, HeaderValue::from(status.term));
+        headers.insert(X_TERM, number_header(status.term));
         if !headers.contains_key(X_POSITION) {
             headers.insert(X_POSITION, position_header(status.position));
         }

@@ -20,7 +20,7 @@ const ROWS_MAX: u32 = 1 << 20;
 const BLOCKING_BYTES_MIN: usize = 256 << 10;
 
 #[derive(Clone, Copy)]
-pub(super) struct Weight {
+pub(crate) struct Weight {
     pub(super) rows: u32,
     /// Whether the command never waits among the heavy ones.
     pub(super) is_urgent: bool,
@@ -29,12 +29,17 @@ pub(super) struct Weight {
 impl Weight {
     pub(super) fn of(encoded: &[u8]) -> Self {
         let envelope = block_in_place_if(encoded.len() >= BLOCKING_BYTES_MIN, || Envelope::decode(encoded)).ok();
-        let cost = envelope.as_ref().map_or(0, |it| it.command.cost());
-        let of_bytes = u32::try_from(encoded.len() / BYTES_PER_ROW).unwrap_or(ROWS_MAX);
+        Self::of_decoded(envelope.as_ref(), encoded.len())
+    }
+
+    /// `envelope` is `None` if its `bytes` cannot be decoded.
+    pub(crate) fn of_decoded(envelope: Option<&Envelope>, bytes: usize) -> Self {
+        let cost = envelope.map_or(0, |it| it.command.cost());
+        let of_bytes = u32::try_from(bytes / BYTES_PER_ROW).unwrap_or(ROWS_MAX);
         let rows = cost.saturating_add(of_bytes).clamp(ROWS_MIN, ROWS_MAX);
         Self {
             rows,
-            is_urgent: envelope.is_some_and(|it| is_urgent(&it, rows)),
+            is_urgent: envelope.is_some_and(|it| is_urgent(it, rows)),
         }
     }
 }

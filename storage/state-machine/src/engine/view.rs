@@ -102,6 +102,8 @@ pub struct Overlay<V> {
     base: V,
     /// The written values. `None` marks a deleted key.
     writes: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
+    /// Has the [`filter_bit`] of each key that was ever in `writes`. Most reads are of other keys, and skip the search.
+    filter: [u64; FILTER_WORDS],
     /// The deleted ranges of the base, as start (inclusive) and end (exclusive). They do not overlap.
     ranges: BTreeMap<Vec<u8>, Vec<u8>>,
     /// The undo log of all writes since the outermost open savepoint, newest last.
@@ -115,6 +117,15 @@ pub struct Overlay<V> {
     /// The sum of the hashes of the writes since [`Self::take_write_hash`].
     write_hash: u64,
     rows_scanned: Cell<usize>,
+}
+
+/// The filter stays sparse with the several hundred keys of a full entry.
+const FILTER_WORDS: usize = 64;
+
+/// Returns the key's word in the filter, and its mask there.
+fn filter_bit(key: &[u8]) -> (usize, u64) {
+    let hash = xxhash_rust::xxh3::xxh3_64(key);
+    ((hash / 64) as usize % FILTER_WORDS, 1_u64 << (hash % 64))
 }
 
 #[derive(Debug)]
@@ -150,6 +161,7 @@ impl<V: View> Overlay<V> {
         Self {
             base,
             writes: BTreeMap::new(),
+            filter: [0; FILTER_WORDS],
             ranges: BTreeMap::new(),
             undo: Vec::new(),
             open: 0,
@@ -326,6 +338,8 @@ impl<V: View> Overlay<V> {
 
     /// Sets the key's entry in `writes`, or removes the entry if `value` is `None`, and records how to undo that.
     fn write(&mut self, key: Vec<u8>, value: Option<Option<Vec<u8>>>) {
+        let (word, mask) = filter_bit(&key);
+        self.filter[word] |= mask;
         let noted = (self.open > 0).then(|| key.clone());
         let previous = match value {
             Some(value) => self.writes.insert(key, value),
@@ -336,11 +350,14 @@ impl<V: View> Overlay<V> {
 
     /// Returns the value or the deletion that the overlay holds for the key. `None` if the base must be read.
     fn written(&self, key: &[u8]) -> Option<&Option<Vec<u8>>> {
-        match self.writes.get(key) {
-            Some(value) => Some(value),
-            None if self.covering_range(key).is_some() => Some(&None),
-            None => None,
+        let (word, mask) = filter_bit(key);
+        if self.filter[word] & mask != 0
+            && let Some(value) = self.writes.get(key)
+        {
+            return Some(value);
         }
+        self.covering_range(key)?;
+        Some(&None)
     }
 
     fn covering_range(&self, key: &[u8]) -> Option<(&Vec<u8>, &Vec<u8>)> {
