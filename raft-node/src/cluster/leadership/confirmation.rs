@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use openraft::async_runtime::WatchReceiver;
 use quorate_state_machine::planted::{Bug, Check, is_planted};
 use quorate_storage::log::{LogId, Vote};
 use quorate_storage::state::StateStore;
@@ -24,11 +25,12 @@ use crate::raft::types::{AppendRequest, to_raft_log_id, to_raft_vote, to_stored_
 
 impl<S: StateStore> NodeCore<S> {
     /// Returns the vote in this node's log. A vote is stored before it counts, while openraft's metrics show it later.
-    /// Returns `None` until the peers have been asked whether this node has lost data.
+    /// Returns `None` until the peers have been asked whether this node has lost data, and once Raft has stopped.
     pub(crate) fn vote_for_reads(&self) -> Option<Vote> {
         let confirmations = &self.book.confirmations;
         let is_trusted = self.pool.first_reports.is_cancelled() && confirmations.check().is_ok();
-        confirmations.own_vote().filter(|_| is_trusted)
+        let is_running = self.raft.metrics().borrow_watched().running_state.is_ok();
+        confirmations.own_vote().filter(|_| is_trusted && is_running)
     }
 
     /// Runs a round for the leader's own reads.
