@@ -27,7 +27,7 @@ const GROWING: &[&str] = &[
     // The same, because they can add or delete a device, or change keys.
     "CreateSession OpenSession OpenServiceSession SignInAs SignInWithIssuer SignInWithLogin SignInWithFactor",
     "RedeemLoginToken RedeemCode RefreshSession EndSession EndOneSession EndLogins Approve PutAppService PutBridge",
-    "SetPassword ChangePassword EditDevices UploadKeys PutSigningKeys AddSignatures",
+    "SetPassword ChangePassword EditDevices EditPusher UploadKeys PutSigningKeys AddSignatures",
     // With the members of a room.
     "DeleteRoom Undelete",
     // With the store.

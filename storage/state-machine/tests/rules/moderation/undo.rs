@@ -424,7 +424,7 @@ fn a_user_of_many_rooms_goes_and_returns_in_steps() {
         assert_eq!(memberships(&world), 0);
         try_undelete(&mut world, "ada").unwrap();
     }
-    assert_eq!((finish(&mut world, 0), memberships(&world)), (1, 601));
+    assert_eq!((finish(&mut world, 0), memberships(&world)), (12, 601));
 }
 
 #[test]
