@@ -21,6 +21,7 @@ use crate::chat::files;
 use crate::chat::history::periods;
 use crate::chat::history::visibility::first_seq_from;
 use crate::engine::prelude::*;
+use crate::engine::version::SMALL_STEPS;
 use crate::entity::RoomKind;
 
 /// What a state event counts for beside its type, key and content.
