@@ -4023,6 +4023,8 @@ export interface components {
             lag: number;
             last_log: number;
             peer_addr: string;
+            /** @description Whether the node is one of those that should lead, as set by `quorate node prefer`. */
+            preferred?: boolean;
             /**
              * @description The reason why this node does not count towards `failures_tolerated`, as the node reports it. For example, it is
              *     behind or its peers refuse it.
@@ -4246,7 +4248,7 @@ export interface components {
             messages: number;
             reactions: number;
             rooms: number;
-            /** @description True if nothing was erased, because the account was already deleted and is known only by other names. */
+            /** @description True if nothing was erased, because the name in the request did not match the deleted account with this id. */
             unmatched?: boolean;
             /** @description The user's name. Absent once the erasure is done. */
             user?: components["schemas"]["Name"];
@@ -4987,7 +4989,7 @@ export interface components {
             mentions: string[];
             /** @description The number of further members who are meant. */
             omitted: number;
-            /** @description The names that mean neither a group nor exactly one member. */
+            /** @description The names that match no group and no member. `ANN` is also unknown if it could mean both `Ann` and `ann`. */
             unknown: string[];
         };
         /**

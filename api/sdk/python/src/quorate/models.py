@@ -739,6 +739,7 @@ class ClusterNode(TypedDict):
     lag: int
     last_log: int
     peer_addr: str
+    preferred: NotRequired[bool]
     problem: NotRequired[str]
     replica: NotRequired[bool]
     role: str
