@@ -259,11 +259,8 @@ impl Call {
 
     /// Returns the URL of an entity in this route's collection.
     pub(crate) fn location_of(&self, last: &str) -> String {
-        format!(
-            "{}/{}",
-            self.parts.uri.path().trim_end_matches('/'),
-            percent::encode(last)
-        )
+        let last = percent::encode(last);
+        [self.parts.uri.path().trim_end_matches('/'), "/", last.as_str()].concat()
     }
 
     pub(crate) fn path_and_query(&self) -> &str {

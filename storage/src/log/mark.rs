@@ -162,7 +162,8 @@ fn prepare(file: &File, path: &Path) -> io::Result<()> {
 /// Encodes a slot: the length of the value (u16), the value, a checksum over both, then zeros up to the slot's size.
 fn encode_slot(sequence: u64, mark: &Mark) -> [u8; SLOT_BYTES] {
     let value = codec::encode(Kind::MARK, MARK_VERSION, &(sequence, *mark));
-    let mut bytes = (value.len() as u16).to_be_bytes().to_vec();
+    let mut bytes = Vec::with_capacity(SLOT_BYTES);
+    bytes.extend_from_slice(&(value.len() as u16).to_be_bytes());
     bytes.extend_from_slice(&value);
     seal(&[], &mut bytes);
     let mut slot = [0; SLOT_BYTES];

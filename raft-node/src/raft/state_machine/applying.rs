@@ -21,6 +21,9 @@ use crate::skipping::stall::{Cause, Failure};
 /// traits.)
 const BLOCKING_BYTES_MIN: usize = 32 << 10;
 
+/// Most commands change at most this many topics.
+const USUAL_TOPICS: usize = 4;
+
 /// A committed entry, and the responder that waits for its outcomes, if any.
 type Committed = (Entry, Option<ApplyResponder<TypeConfig>>);
 
@@ -217,7 +220,8 @@ impl<S: StateStore> Machine<S> {
     fn announce(&self, batch: Vec<Committed>, (outcomes, now): Written) {
         self.publish_removed();
         self.publish(now);
-        let mut changed = Vec::new();
+        let commands: usize = outcomes.iter().map(Vec::len).sum();
+        let mut changed = Vec::with_capacity(commands * USUAL_TOPICS + 1);
         for ((_, responder), outcomes) in batch.into_iter().zip(outcomes) {
             changed.extend(
                 outcomes
