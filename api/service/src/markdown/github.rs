@@ -19,28 +19,35 @@ const LETTER: char = '\u{fdef}';
 /// Tells a formula from words in escaped brackets, such as `\[draft\]`.
 static MATH: LazyLock<Regex> = LazyLock::new(|| pattern(r"^\$|^..(?:\s|[a-z]..$)|\\[a-zA-Z{]|[^\\][\^=+<_*]"));
 
-pub(super) fn parse(text: &str, search: &Search) -> Option<Vec<Event<'static>>> {
-    if text.contains(|c: char| MASKS.contains(&c)) {
-        return None;
-    }
-    let (masked, mut events) = (mask(text, search), Vec::new());
-    for mut event in parser(&masked) {
+/// Parses the result of [`mask`]. The events are not collected, because they take twenty times the size of the text.
+pub(super) fn parse(masked: &str) -> impl Iterator<Item = Event<'_>> {
+    parser(masked).map(|mut event| {
         if let Event::Text(text)
         | Event::Code(text)
         | Event::Html(text)
         | Event::InlineHtml(text)
         | Event::Start(Tag::Link { dest_url: text, .. } | Tag::Image { dest_url: text, .. }) = &mut event
+            && has_masks(text)
         {
             *text = CowStr::from(text.chars().filter_map(unmask).collect::<String>());
         }
-        events.push(event.into_static());
-    }
-    Some(events)
+        event
+    })
 }
 
-fn mask(text: &str, search: &Search) -> String {
-    let (mut masked, mut at) = (String::new(), 0);
-    while at < text.len() {
+fn has_masks(text: &str) -> bool {
+    !text.is_ascii() && text.contains(|c: char| MASKS.contains(&c))
+}
+
+/// Returns `None` if the text already has one of the noncharacters, or is too complex.
+pub(super) fn mask(text: &str, search: &Search) -> Option<String> {
+    if has_masks(text) {
+        return None;
+    }
+    let (mut masked, mut at) = (String::with_capacity(text.len()), 0);
+    while let Some(plain) = text[at..].bytes().position(may_begin_part) {
+        masked.push_str(&text[at..at + plain]);
+        at += plain;
         let (before, rest) = text.split_at(at);
         let (part, signs) = next_part(before, rest, search);
         at += part.len();
@@ -51,7 +58,13 @@ fn mask(text: &str, search: &Search) -> String {
         masked.extend(part.chars().map(|c| if signs.contains(c) { mask_of(c) } else { c }));
         masked.extend(is_in_cjk.then_some(LETTER));
     }
-    masked
+    masked.push_str(&text[at..]);
+    (!search.is_exhausted()).then_some(masked)
+}
+
+/// Returns whether a formula, an escape, a run of signs or a URL can begin with this byte.
+fn may_begin_part(byte: u8) -> bool {
+    matches!(byte, b'$' | b'\\' | b'*' | b'~' | b'h')
 }
 
 /// Returns a beginning of `rest`, and the signs that are text in it.

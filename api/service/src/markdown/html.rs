@@ -9,7 +9,7 @@ use super::search::word_or;
 const DEPTH_MAX: usize = 64;
 const END_OF_CODE: &str = "</code></pre>";
 
-pub(super) fn write(events: Vec<Event<'_>>) -> Option<String> {
+pub(super) fn write<'a>(events: impl IntoIterator<Item = Event<'a>>) -> Option<String> {
     let (mut html, mut ends) = (String::new(), Vec::<&str>::new());
     let mut events = events.into_iter().peekable();
     while let Some(event) = events.next() {
@@ -40,7 +40,7 @@ pub(super) fn write(events: Vec<Event<'_>>) -> Option<String> {
             {
                 html.push_str("<br>");
             }
-            Event::Text(text) | Event::Html(text) | Event::InlineHtml(text) => html.push_str(&lines(&text)),
+            Event::Text(text) | Event::Html(text) | Event::InlineHtml(text) => push_lines(&mut html, &text),
             Event::Code(text) => html.extend(["<code>", escape(&text).as_str(), "</code>"]),
             Event::SoftBreak | Event::HardBreak => html.push_str("<br>"),
             Event::Rule => html.push_str("<hr>"),
@@ -108,7 +108,18 @@ pub(super) fn is_language(name: &str) -> bool {
 
 /// Escapes a text, and keeps its line breaks.
 pub(super) fn lines(text: &str) -> String {
-    escape(text).replace('\n', "<br>")
+    let mut html = String::with_capacity(text.len());
+    push_lines(&mut html, text);
+    html
+}
+
+fn push_lines(html: &mut String, text: &str) {
+    for (index, line) in text.split('\n').enumerate() {
+        if index > 0 {
+            html.push_str("<br>");
+        }
+        maud::Render::render_to(line, html);
+    }
 }
 
 fn escape(text: &str) -> String {

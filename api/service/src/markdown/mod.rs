@@ -60,14 +60,14 @@ fn convert(text: &str, is_typed: bool) -> Option<String> {
         return None;
     }
     let search = Search::new(&text);
-    let events = match is_typed {
-        true => typed::parse(&text, &search),
-        false => github::parse(&text, &search)?,
+    let written = match is_typed {
+        true => html::write(typed::parse(&text, &search)).filter(|_| !search.is_exhausted()),
+        false => {
+            let masked = github::mask(&text, &search)?;
+            html::write(github::parse(&masked))
+        }
     };
-    if search.is_exhausted() {
-        return None;
-    }
-    html::write(events).filter(|html| !html.is_empty() && *html != html::lines(&text))
+    written.filter(|html| !html.is_empty() && *html != html::lines(&text))
 }
 
 fn cells_max_of(block: &str) -> usize {
