@@ -157,14 +157,14 @@ def main() -> None:
         requests = prepare(node, token, options.scale)
         if not set(options.only or ()) <= requests.keys():
             parser.error(f"the kinds are: {' '.join(requests)}")
-        # The nodes index what has been written. That should not count against the quiet run.
-        for _ in range(30):
-            before = cluster.cpu_seconds()
-            time.sleep(0.5)
-            if cluster.cpu_seconds() - before < 0.05:
-                break
         print(f"{'kind':22}{'p50 ms':>8}{'p99 ms':>8}{'failed':>8}{'heavy ms':>10}  heavy statuses")
         for kind in ["quiet", *(kind for kind in requests if kind in (options.only or requests))]:
+            # The nodes index what has been written, and finish their steps. That should not count against this kind.
+            for _ in range(30):
+                before = cluster.cpu_seconds()
+                time.sleep(0.5)
+                if cluster.cpu_seconds() - before < 0.05:
+                    break
             others = pool.submit(cluster.bench, *load)
             heavy = repeat(node, token, requests[kind], others.done) if kind in requests else ""
             try:

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::StreamExt;
+use futures::future::join_all;
 use quorate_state_machine::accounts::cleanup::{self, ContinueCleanup};
 use quorate_state_machine::accounts::erasure;
 use quorate_state_machine::chat::files;
@@ -32,9 +32,10 @@ const TRIM_EVERY: Duration = Duration::from_secs(20);
 const ROOMS_AT_ONCE: usize = 1000;
 /// The number of messages that are scanned before the progress is saved.
 const MESSAGES_AT_ONCE: usize = 1000;
-/// The maximum number of redactions in flight: enough to share log entries, few enough to leave capacity for other
-/// writes.
+/// The number of redactions in one step. Each takes about 0.4 ms.
 const REDACTIONS_AT_ONCE: usize = 64;
+/// While users write, both numbers are divided by this.
+const BUSY_DIVISOR: usize = 8;
 /// How long a scan for removed reactions or unused entries runs before the other work gets its turn.
 const SCAN_TURN: Duration = Duration::from_secs(5);
 /// A command that is not committed within this time is retried at the next check.
@@ -76,7 +77,8 @@ pub(crate) async fn enforce_retention<S: StateStore>(core: Arc<NodeCore<S>>) {
 impl<S: StateStore> NodeCore<S> {
     /// Redacts the next batch of messages. Returns whether more work may be ready.
     async fn redact_next(&self) -> bool {
-        let Some(Some(task)) = self.scan_or_stop(|view| next_task(view, SpaceId::MAIN, MESSAGES_AT_ONCE)) else {
+        let count = self.step_size(MESSAGES_AT_ONCE);
+        let Some(Some(task)) = self.scan_or_stop(|view| next_task(view, SpaceId::MAIN, count)) else {
             return false;
         };
         let RedactionStep {
@@ -87,21 +89,20 @@ impl<S: StateStore> NodeCore<S> {
             reactions,
             next,
         } = task;
-        let redact = messages.into_iter().map(|seq| {
-            let room = room_name.clone();
-            self.propose_own(Command::RedactMessage(RedactMessage { room, seq }))
-        });
-        let answers: Vec<Option<Result<Response, _>>> = futures::stream::iter(redact)
-            .buffer_unordered(REDACTIONS_AT_ONCE)
-            .collect()
-            .await;
-        let remove = reactions.into_iter().map(|command| self.propose_own(command.into()));
-        let removed = futures::stream::iter(remove).buffer_unordered(REDACTIONS_AT_ONCE);
-        if answers.iter().any(Option::is_none) || removed.any(async |answer| answer.is_none()).await {
+        let redact: Vec<Command> = messages
+            .into_iter()
+            .map(|seq| {
+                let room = room_name.clone();
+                Command::RedactMessage(RedactMessage { room, seq })
+            })
+            .collect();
+        let remove: Vec<Command> = reactions.into_iter().map(Into::into).collect();
+        let Some(redacted) = self.redact_in_steps(redact).await else {
+            return false;
+        };
+        if self.redact_in_steps(remove).await.is_none() {
             return false;
         }
-        // Count only successes: the command is refused if the message was redacted in the meantime.
-        let redacted = answers.iter().flatten().filter(|answer| answer.is_ok()).count() as u64;
         let advance = AdvanceRedactions {
             room,
             began,
@@ -109,6 +110,30 @@ impl<S: StateStore> NodeCore<S> {
             redacted,
         };
         self.propose_own(Command::AdvanceRedactions(advance)).await.is_some()
+    }
+
+    fn step_size(&self, alone: usize) -> usize {
+        if self.proposer.is_busy() {
+            alone / BUSY_DIVISOR
+        } else {
+            alone
+        }
+    }
+
+    /// Returns the number of successes, or `None` if an outcome is unknown. A redaction is refused if the message was
+    /// redacted in the meantime.
+    async fn redact_in_steps(&self, mut commands: Vec<Command>) -> Option<u64> {
+        let mut successes = 0;
+        while !commands.is_empty() {
+            let count = self.step_size(REDACTIONS_AT_ONCE).min(commands.len());
+            let step = join_all(commands.drain(..count).map(|command| self.propose_own(command)));
+            let (answers, rest) = self.proposer.time_step(step).await;
+            for answer in answers {
+                successes += u64::from(answer?.is_ok());
+            }
+            tokio::time::sleep(rest).await;
+        }
+        Some(successes)
     }
 
     /// Does the next step of the scan for erased users. Returns whether more work is ready.
@@ -120,13 +145,14 @@ impl<S: StateStore> NodeCore<S> {
         self.take_step(step.into()).await
     }
 
-    /// Proposes one step of long work, and returns whether more is ready. It then pauses for half as long as the log was
-    /// busy with it, up to a second, so that other writes have the log to themselves a third of the time.
+    /// Proposes one step of long work, and returns whether more is ready. If so, it first rests.
     async fn take_step(&self, step: Command) -> bool {
-        let began = Instant::now();
-        let answer = self.propose_own(step).await;
-        tokio::time::sleep((began.elapsed() / 2).min(POLL_INTERVAL)).await;
-        matches!(answer, Some(Ok(Response::Swept(Swept { more: true }))))
+        let (answer, rest) = self.proposer.time_step(self.propose_own(step)).await;
+        let has_more = matches!(answer, Some(Ok(Response::Swept(Swept { more: true }))));
+        if has_more {
+            tokio::time::sleep(rest).await;
+        }
+        has_more
     }
 
     /// Does the next step of the work that earlier commands have left. Returns whether more work is ready.
@@ -200,7 +226,7 @@ impl<S: StateStore> NodeCore<S> {
 
     /// Repeats a command for as long as it reports more work.
     pub(super) async fn sweep(&self, command: Command) {
-        while let Some(Ok(Response::Swept(Swept { more: true }))) = self.propose_own(command.clone()).await {}
+        while self.take_step(command.clone()).await {}
     }
 
     /// Proposes a command as this node. Returns `None` if it is not known to have been carried out or refused.

@@ -169,6 +169,21 @@ impl Proposer {
         self.flow.lock().window.set_round_trip(round_trip);
     }
 
+    /// Returns whether users have just written.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.flow.lock().is_busy(Instant::now())
+    }
+
+    /// Runs a step of the leader's own work. Also returns how long to rest before the next one. That depends on the time
+    /// to apply, because a wait for distant voters holds nobody up.
+    pub(crate) async fn time_step<F: Future>(&self, step: F) -> (F::Output, Duration) {
+        let times = self.flow.lock().apply_times.clone();
+        let before = times.newest();
+        let output = step.await;
+        let took = times.sum_after(before);
+        (output, self.flow.lock().step_rest(took, Instant::now()))
+    }
+
     /// Proposes an encoded envelope on this node and waits until it is applied here.
     pub async fn propose(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
         self.propose_weighed(command, None, deadline).await

@@ -27,6 +27,15 @@ impl ApplyTimes {
         times.iter().find(|it| it.0 == index).map_or(Duration::ZERO, |it| it.1)
     }
 
+    /// Returns the index of the newest entry that has a time.
+    pub(super) fn newest(&self) -> u64 {
+        self.times().front().map_or(0, |it| it.0)
+    }
+
+    pub(super) fn sum_after(&self, index: u64) -> Duration {
+        self.times().iter().filter(|it| it.0 > index).map(|it| it.1).sum()
+    }
+
     fn times(&self) -> MutexGuard<'_, VecDeque<(u64, Duration)>> {
         self.0.lock().expect("nothing panics while it holds the lock")
     }

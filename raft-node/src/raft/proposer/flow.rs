@@ -1,5 +1,6 @@
 //! What the callers and the batcher share, and in which of the two queues a command waits.
 
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -7,7 +8,7 @@ use tokio::time::Instant;
 
 use super::QueuedCommand;
 use super::apply_times::ApplyTimes;
-use super::heavy::{Heavy, Job};
+use super::heavy::{Heavy, Job, QUIET, REST_FACTOR};
 use super::queue::{AGE_MAX, Queue, User, Waiting};
 use super::weight::LIGHT_ROWS_MAX;
 use super::window::Window;
@@ -17,6 +18,12 @@ use super::window::Window;
 const STALL_TIMEOUT: Duration = Duration::from_secs(2);
 /// The rows of larger commands that may wait among the light ones, so that an occasional one needs no entry of its own.
 pub(super) const MIXED_ROWS_MAX: u32 = 1200;
+/// A user's second command of this many rows within [`QUIET`] is not an occasional one.
+const REPEATED_ROWS_MIN: u32 = 400;
+/// Beyond this many such commands, the oldest is forgotten.
+const RECENT_MAX: usize = 32;
+/// The longest rest after a step of the leader's own work, so that a busy cluster finishes that too.
+const STEP_REST_MAX: Duration = Duration::from_millis(50);
 
 pub(super) struct Flow<T> {
     pub(super) light: Queue<T>,
@@ -26,9 +33,35 @@ pub(super) struct Flow<T> {
     pub(super) last_commit: Option<Instant>,
     /// The rows of the larger commands that `light` has taken since it was last empty.
     mixed_rows: u32,
+    /// Who has sent the last commands of at least [`REPEATED_ROWS_MIN`] rows, and when.
+    recent: VecDeque<(User, Instant)>,
+    /// Until when users count as writing. Urgent commands do not count, and the leader's own are among those.
+    busy_until: Instant,
 }
 
 impl<T> Flow<T> {
+    pub(super) fn is_busy(&self, now: Instant) -> bool {
+        now < self.busy_until
+    }
+
+    /// Returns the rest after a step of the leader's own work, during which the state was occupied for `took`.
+    pub(super) fn step_rest(&self, took: Duration, now: Instant) -> Duration {
+        let rest = if self.is_busy(now) {
+            took * REST_FACTOR
+        } else {
+            took / 2
+        };
+        rest.min(STEP_REST_MAX)
+    }
+
+    /// Notes a larger command, and returns whether its user has just sent another.
+    fn note_larger(&mut self, user: User, now: Instant) -> bool {
+        let is_repeated = self.recent.iter().any(|&(by, at)| by == user && now < at + QUIET);
+        self.recent.push_front((user, now));
+        self.recent.truncate(RECENT_MAX);
+        is_repeated
+    }
+
     /// Returns whether the oldest light command is too old, although entries are being committed.
     pub(super) fn is_overloaded(&self, now: Instant) -> bool {
         self.is_committing(now) && self.light.oldest().is_some_and(|since| since + AGE_MAX < now)
@@ -57,6 +90,8 @@ impl<T> SharedFlow<T> {
             apply_times: ApplyTimes::default(),
             last_commit: None,
             mixed_rows: 0,
+            recent: VecDeque::new(),
+            busy_until: now,
         })))
     }
 
@@ -71,6 +106,9 @@ impl<T> SharedFlow<T> {
         if flow.light.len() == 0 {
             flow.mixed_rows = 0;
         }
+        if !is_urgent {
+            flow.busy_until = now + QUIET;
+        }
         let has_heavy_users = flow.heavy.sweep(now);
         if is_urgent || (is_light && !has_heavy_users) {
             let Some(waiting) = flow.light.push_if_short(job.waiting) else {
@@ -83,7 +121,8 @@ impl<T> SharedFlow<T> {
         let mut flow = self.lock();
         if !is_urgent {
             let mixed_rows = flow.mixed_rows + if is_light { 0 } else { job.rows };
-            if flow.heavy.claims(user, job.rows, now) || mixed_rows > MIXED_ROWS_MAX {
+            let is_repeated = job.rows >= REPEATED_ROWS_MIN && flow.note_larger(user, now);
+            if flow.heavy.claims(user, job.rows, now) || is_repeated || mixed_rows > MIXED_ROWS_MAX {
                 let is_committing = flow.is_committing(now);
                 return flow.heavy.push(user, job, is_committing);
             }
@@ -129,6 +168,28 @@ mod tests {
         let mut flow = flow.lock();
         assert!(std::iter::from_fn(|| flow.light.pop()).eq([30, 700, 32, 33]));
         assert_eq!(flow.heavy.pop(None, now, &mut Vec::new()).unwrap().0, [701, 31]);
+    }
+
+    #[test]
+    fn larger_commands_in_quick_succession_are_heavy() {
+        let now = Instant::now();
+        let flow = SharedFlow::<u32>::new(now);
+        let later = now + QUIET;
+        for (user, at, is_mixed) in [(1, now, true), (1, later, true), (2, later, true), (1, later, false)] {
+            flow.push(job(1000, at), false, || Some(UserId(user)));
+            assert_eq!(flow.lock().light.pop().is_some(), is_mixed);
+        }
+    }
+
+    #[test]
+    fn the_leader_rests_longer_while_users_write() {
+        let now = Instant::now();
+        let flow = SharedFlow::<u32>::new(now);
+        let rest = |ms: u64, at: Instant| flow.lock().step_rest(Duration::from_millis(ms), at).as_millis();
+        flow.push(job(1000, now), true, || None);
+        assert_eq!(rest(4, now), 2);
+        flow.push(job(30, now), false, || None);
+        assert_eq!([rest(4, now), rest(900, now), rest(4, now + QUIET)], [12, 50, 2]);
     }
 
     #[test]

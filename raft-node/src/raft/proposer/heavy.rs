@@ -17,7 +17,7 @@ pub(super) const QUIET: Duration = Duration::from_millis(100);
 const SHORT_ENTRY: Duration = Duration::from_millis(2);
 const SHORT_ROWS_MIN: u32 = 1000;
 /// A user rests this many times as long as their commands took, and so gets a quarter of the time.
-const REST_FACTOR: u32 = 3;
+pub(super) const REST_FACTOR: u32 = 3;
 /// A command cannot be split. Its time beyond this counts a hundredfold, so that it delays one write in a hundred.
 const TOLERATED: Duration = Duration::from_millis(10);
 const EXCESS_FACTOR: u32 = 100;

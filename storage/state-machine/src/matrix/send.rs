@@ -56,7 +56,9 @@ impl SendEvent {
         // New levels also change the users whom they no longer name. An edit that mentions the room marks its members.
         let reaches_members = self.kind == POWER_LEVELS
             || (self.content.contains("\"m.new_content\"") && self.content.contains("\"room\":true"));
-        3000 * usize::from(reaches_members) + self.content.len() / 256 + 8 * self.content.matches("\"@").count()
+        // Four tags of HTML take about as long to sanitise as a row takes to write.
+        let text_rows = self.content.len() / 256 + self.content.matches('<').count() / 4;
+        3000 * usize::from(reaches_members) + text_rows + 8 * self.content.matches("\"@").count()
     }
 
     /// Creates an event that is neither state nor a redaction.

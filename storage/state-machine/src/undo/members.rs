@@ -14,7 +14,8 @@ use crate::lists::retained::{RetainedMemberRow, RetainedUserRoomRow};
 /// The number of a user's memberships that return or are purged in one step, at up to 35 rows each.
 const STEP_MEMBERSHIPS_MAX: usize = 50;
 /// The number of a room's members who leave or return in one step, at about 10 and 25 rows each.
-pub(crate) const STEP_MEMBERS_MAX: usize = 200;
+/// The store deletes so few rows without a range tombstone, which would empty its cache of rows.
+pub(crate) const STEP_MEMBERS_MAX: usize = 50;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct RoomTaskRow {

@@ -7,7 +7,7 @@ use crate::engine::prelude::*;
 use crate::engine::version::SMALL_STEPS;
 
 /// The number of rooms in one step, at about nine rows each.
-const STEP_ROOMS_MAX: usize = 64;
+const STEP_ROOMS_MAX: usize = 32;
 /// The maximum number of unfinished renames. A list of members looks at each. A further rename takes no steps.
 const UNFINISHED_MAX: usize = 64;
 

@@ -1,6 +1,8 @@
 //! Rewrites the HTML of a Matrix client so that any client can show it, in linear time. The result is stored, so no
 //! library takes part, and a change of it needs a new cluster version.
 
+use std::borrow::Cow;
+
 const ELEMENTS: &str = "a b i u s em strong del strike sub sup code span font";
 /// These elements also separate words.
 const BLOCKS: &str =
@@ -173,12 +175,18 @@ fn parts(safe: &str) -> impl Iterator<Item = (Option<Tag<'_>>, String)> {
 }
 
 fn end_tag(name: String) -> String {
-    format!("</{name}>")
+    ["</", name.as_str(), ">"].concat()
 }
 
 /// Entities stay, because they cannot make a tag or end a value.
-fn escape(text: &str) -> String {
-    text.replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+fn escape(text: &str) -> Cow<'_, str> {
+    if !text.bytes().any(|byte| matches!(byte, b'<' | b'>' | b'"')) {
+        return Cow::Borrowed(text);
+    }
+    text.replace('<', "&lt;")
+        .replace('>', "&gt;")
+        .replace('"', "&quot;")
+        .into()
 }
 
 fn decode(text: &str) -> String {

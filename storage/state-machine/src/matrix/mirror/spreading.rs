@@ -54,7 +54,8 @@ pub(crate) fn continue_next<V: View>(context: &mut Context<'_, V>) -> Result<(),
 
 fn step<V: View>(context: &mut Context<'_, V>, key: at::Spreading, task: SpreadingRow) -> Result<(), Fatal> {
     let room_rows = match task.subject {
-        Subject::Profile => 20,
+        // Its scans take as long as many rows.
+        Subject::Profile => 50,
         Subject::Keys => 8,
     };
     let (user, rooms_max) = (key.user, (STEP_ROWS_MAX - context.spread_rows) / room_rows);

@@ -76,7 +76,7 @@ fn a_new_name_holds_at_once_in_the_rooms_that_wait_for_their_step() {
         "@ben create-room z group members=ada",
         "@ben direct ada",
     ];
-    let mut world = world_with(&rooms, 70);
+    let mut world = world_with(&rooms, 38);
     let stored = |world: &World, name: &str| count(world, |key| matches!(key, Key::Member(it) if it.user == name));
     apply_small(&mut world, &envelope("update-user ada name=eva"));
     apply_small(&mut world, &envelope("update-user eva name=zoe"));
@@ -89,7 +89,7 @@ fn a_new_name_holds_at_once_in_the_rooms_that_wait_for_their_step() {
         "@ben send direct:1:2 hello",
     ];
     apply_lines(&mut world, &meanwhile);
-    assert_eq!([stored(&world, "ada"), stored(&world, "zoe")], [8, 65]);
+    assert_eq!([stored(&world, "ada"), stored(&world, "zoe")], [8, 33]);
     let listed = members(&world, "z");
     assert_eq!(listed.iter().map(|it| &*it.user).collect::<Vec<_>>(), ["ben", "zoe"]);
 
@@ -102,7 +102,7 @@ fn a_new_name_holds_at_once_in_the_rooms_that_wait_for_their_step() {
     assert_eq!([stored(&deleted, "ada"), stored(&deleted, "zoe")], [0, 0]);
 
     finish_in_small_steps(&mut world);
-    assert_eq!([stored(&world, "ada"), stored(&world, "zoe")], [0, 72]);
+    assert_eq!([stored(&world, "ada"), stored(&world, "zoe")], [0, 40]);
     assert_eq!(members(&world, "z"), listed);
 }
 
@@ -158,7 +158,7 @@ fn three_kinds_of_work_take_turns() {
         )
         .response
         .unwrap();
-    // The purge waits for one step of the name and the profile, although these need three.
+    // The purge waits for one step of the name and the profile, although these need more.
     for left in [1, 0] {
         apply_lines(&mut world, &["continue-cleanup"]);
         assert_eq!(count(&world, |key| matches!(key, Key::Message(_))), left);

@@ -20,7 +20,7 @@ fn world_after(lines: impl Iterator<Item = String>) -> World {
     world
 }
 
-/// Returns a store with a room whose deletion takes three steps. Only the last one reaches zoe.
+/// Returns a store with a room whose deletion takes ten steps. Only the last one reaches zoe.
 fn hall() -> World {
     let first = ["matrix-enable x", "@zoe create-room hall group", "send hall hello"].map(str::to_owned);
     let join = |number: usize| [format!("create-user u{number}"), format!("put-member hall u{number}")];

@@ -41,7 +41,7 @@ const READS: &str = "rooms;get-room x;members x;history x;threads x;pins x;bans 
                      matrix-get-timeline 1;matrix-get-state 1;matrix-get-timeline 2;matrix-get-state 2";
 const STEP_MS: u64 = 9000;
 /// The number of members who leave or return in one step.
-const STEP_MEMBERS: usize = 200;
+const STEP_MEMBERS: usize = 50;
 
 /// Returns the command that undoes the latest deletion of a name.
 pub(crate) fn undelete(world: &World, deleted: &str, name: Option<String>) -> Command {
