@@ -2,6 +2,7 @@
 """Measures how long others wait for 200 sends a second, while one user repeats a heavy request at the leader.
 
 At scale 1, that user is in 5,000 rooms, one of which has 20,000 members. The program is $QUORATE_BIN.
+"fsync ms" is the mean at the leader, and "stolen ms" is the CPU time that the host withheld from this machine.
 """
 
 import argparse
@@ -14,6 +15,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass
+from pathlib import Path
 from urllib.parse import quote
 
 from cluster import Cluster, Node, percentile
@@ -140,6 +142,12 @@ def repeat(node: Node, token: str, request: Request, is_over: Callable[[], bool]
     return f"{percentile(times, 50):10.1f}  " + ", ".join(f"{status} x {count}" for status, count in statuses.items())
 
 
+def waits(node: Node) -> tuple[float, float, float]:
+    """Returns the number of the node's fsyncs so far, their milliseconds, and the stolen milliseconds."""
+    metrics, ticks = node.metrics(), int(Path("/proc/stat").read_text().split()[8])
+    return metrics["quorate_log_fsync_seconds_count"], 1000 * metrics["quorate_log_fsync_seconds_sum"], 10 * ticks
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", nargs="+", metavar="KIND", help="the kinds of requests, as the table names them")
@@ -157,7 +165,7 @@ def main() -> None:
         requests = prepare(node, token, options.scale)
         if not set(options.only or ()) <= requests.keys():
             parser.error(f"the kinds are: {' '.join(requests)}")
-        print(f"{'kind':22}{'p50 ms':>8}{'p99 ms':>8}{'failed':>8}{'heavy ms':>10}  heavy statuses")
+        print(f"{'kind':22}{'p50 ms':>8}{'p99 ms':>8}{'failed':>8}  fsync ms stolen ms  heavy ms  heavy statuses")
         for kind in ["quiet", *(kind for kind in requests if kind in (options.only or requests))]:
             # The nodes index what has been written, and finish their steps. That should not count against this kind.
             for _ in range(30):
@@ -165,15 +173,18 @@ def main() -> None:
                 time.sleep(0.5)
                 if cluster.cpu_seconds() - before < 0.05:
                     break
+            earlier = waits(node)
             others = pool.submit(cluster.bench, *load)
             heavy = repeat(node, token, requests[kind], others.done) if kind in requests else ""
             try:
                 report = others.result()
             except RuntimeError as error:
-                print(f"{kind:22}{'the load failed':>24}{heavy}\n{error}", flush=True)
+                print(f"{kind:22}{'the load failed':>44}{heavy}\n{error}", flush=True)
                 continue
+            fsyncs, fsync_ms, stolen_ms = (now - then for now, then in zip(waits(node), earlier, strict=True))
+            machine = f"{fsync_ms / max(fsyncs, 1):10.1f}{stolen_ms:10.0f}"
             times, failed = report["times"][0], sum(report["errors"].values()) + report["open_loop"]["not_started"]
-            print(f"{kind:22}{times['p50_ms']:8.1f}{times['p99_ms']:8.1f}{failed:8}{heavy}", flush=True)
+            print(f"{kind:22}{times['p50_ms']:8.1f}{times['p99_ms']:8.1f}{failed:8}{machine}{heavy}", flush=True)
 
 
 if __name__ == "__main__":
