@@ -15,7 +15,7 @@ const NICE_STEP: i32 = 6;
 ///
 /// This cannot be undone, and new threads inherit it. So never call it on a thread of tokio, or on one that starts those.
 pub fn lower_thread_priority() {
-    lower(0);
+    lower(0, NICE_STEP);
 }
 
 /// Runs `work` on a new thread of low priority, and waits for it. Fails if no thread can be started.
@@ -30,10 +30,11 @@ pub fn with_low_priority<R: Send>(work: impl FnOnce() -> R + Send) -> io::Result
     })
 }
 
-/// Lowers the priority of the threads that flush and compact. RocksDB's own option for that would let them starve.
-pub(crate) fn lower_rocksdb_threads() {
+/// Keeps the threads that flush and compact from interrupting others when they wake up. They keep their share of the
+/// CPU, because writes stop if they fall behind.
+pub(crate) fn batch_rocksdb_threads() {
     let id_of = |task: PathBuf| task.file_name()?.to_str()?.parse::<u32>().ok();
-    rocksdb_threads().filter_map(id_of).for_each(lower);
+    rocksdb_threads().filter_map(id_of).for_each(|thread| lower(thread, 0));
 }
 
 fn rocksdb_threads() -> impl Iterator<Item = PathBuf> {
@@ -44,13 +45,13 @@ fn rocksdb_threads() -> impl Iterator<Item = PathBuf> {
 
 /// Lowers the priority of a thread, where 0 is the caller. If a sandbox forbids that, the thread keeps its priority.
 #[allow(unsafe_code)]
-fn lower(thread: u32) {
+fn lower(thread: u32, nice_step: i32) {
     // SAFETY: `sched_param` consists of integers, and outlives the call that reads it. All other arguments are integers.
     unsafe {
         let normal = libc::getpriority(libc::PRIO_PROCESS, std::process::id());
         let parameters: libc::sched_param = std::mem::zeroed();
         libc::sched_setscheduler(thread as libc::pid_t, libc::SCHED_BATCH, &raw const parameters);
-        libc::setpriority(libc::PRIO_PROCESS, thread, normal + NICE_STEP);
+        libc::setpriority(libc::PRIO_PROCESS, thread, normal + nice_step);
     }
 }
 
@@ -61,22 +62,26 @@ mod tests {
     use super::*;
     use crate::state::{RocksState, StateOptions};
 
-    fn nice_of(task: &Path) -> i32 {
+    /// Positions in a thread's `stat`, after its name.
+    const NICE: usize = 16;
+    const POLICY: usize = 38;
+
+    fn field_of(task: &Path, position: usize) -> i32 {
         let stat = std::fs::read_to_string(task.join("stat")).unwrap();
         let mut fields = stat.rsplit_once(") ").unwrap().1.split(' ');
-        fields.nth(16).unwrap().parse().unwrap()
+        fields.nth(position).unwrap().parse().unwrap()
     }
 
     fn own_nice() -> i32 {
-        nice_of(Path::new("/proc/thread-self"))
+        field_of(Path::new("/proc/thread-self"), NICE)
     }
 
     #[test]
-    fn flushes_and_compactions_have_a_low_priority() {
+    fn flushes_and_compactions_keep_their_share_but_interrupt_nobody() {
         let dir = tempfile::tempdir().unwrap();
         let _state = RocksState::open(dir.path(), StateOptions::default(), std::sync::Arc::new(drop)).unwrap();
-        let low = (own_nice() + NICE_STEP).min(19);
-        assert!(rocksdb_threads().filter(|task| nice_of(task) == low).count() >= 2);
+        let settings = rocksdb_threads().map(|task| (field_of(&task, NICE), field_of(&task, POLICY)));
+        assert!(settings.filter(|it| *it == (own_nice(), libc::SCHED_BATCH)).count() >= 2);
     }
 
     #[test]

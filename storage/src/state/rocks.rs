@@ -44,7 +44,7 @@ use crate::error::{FatalHook, OpenError};
 use crate::framing;
 use crate::jitter::jittered;
 use crate::log::LogId;
-use crate::priority::lower_rocksdb_threads;
+use crate::priority::batch_rocksdb_threads;
 use crate::small_file;
 
 /// A handle to the state. Dropping the last handle closes it.
@@ -157,7 +157,7 @@ impl RocksState {
             small_file::sync_tree(dir).map_err(during("sync"))?;
             pointer.save(dir).map_err(during("write the file `POINTER` in"))?;
         }
-        lower_rocksdb_threads();
+        batch_rocksdb_threads();
         pointer.clean(dir).map_err(during("clean"))?;
         let applied = read_applied(&db).map_err(|error| super::offline::unreadable(&generation_dir, error))?;
         let generation = Arc::new(Generation::new(db, pointer, applied.last, generation_dir, &options));
