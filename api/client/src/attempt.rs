@@ -465,9 +465,13 @@ fn classify_response(
 /// Returns whether the request needs a cluster version that a hold or an old node keeps back. Only an operator can change
 /// that. A node that is merely silent may be starting, so it does not count. Released nodes tell this only in the text.
 pub(crate) fn needs_upgrade(problem: &Problem) -> bool {
+    // Released programs rely on waiting for these versions.
+    const AWAITED_VERSION_MAX: u32 = 5;
     let says = |words: &str| problem.detail.contains(words);
+    let parts = problem.detail.split_once("needs cluster version ");
+    let needed = parts.and_then(|(_, rest)| rest.split_once(',')?.0.parse::<u32>().ok());
     problem.code == "not_ready"
-        && says("needs cluster version")
+        && needed.is_some_and(|version| version > AWAITED_VERSION_MAX)
         && (says("`quorate upgrade finish`") || says("its build supports"))
 }
 

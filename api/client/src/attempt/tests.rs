@@ -113,18 +113,21 @@ async fn a_503_is_retried_until_it_succeeds() {
 }
 
 #[tokio::test]
-async fn a_later_cluster_version_is_awaited_only_if_it_needs_no_operator() {
-    for (why, is_final) in [
+async fn a_version_above_5_is_awaited_only_if_it_needs_no_operator() {
+    for (needed, why, is_final) in [
         (
+            6,
             "held back by `quorate upgrade hold` or `delay`, until `quorate upgrade finish`",
             true,
         ),
-        ("held back by node 2 (its build supports 1 to 5)", true),
-        ("held back by node 2 (it does not answer)", false),
-        ("the version is being raised, so try again", false),
+        (6, "held back by node 2 (its build supports 1 to 5)", true),
+        (5, "held back by node 2 (its build supports 1 to 4)", false),
+        (6, "held back by node 2 (it does not answer)", false),
+        (6, "the version is being raised, so try again", false),
     ] {
         let mut body = problem(503, "not_ready", "not_applied");
-        body["detail"] = format!("this request needs cluster version 6, and the cluster is at version 5: {why}").into();
+        body["detail"] =
+            format!("this request needs cluster version {needed}, and the cluster is at version 4: {why}").into();
         let node = FakeNode::start(move |_, n| if n == 0 { json(503, body.clone()) } else { sent() }).await;
         match client(&[&node.url]).send("r", &hello()).await {
             Ok(_) => assert!(!is_final, "{why}"),
