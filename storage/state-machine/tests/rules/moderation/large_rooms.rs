@@ -93,7 +93,10 @@ fn no_step_of_a_deletion_changes_a_feed() {
                 world.checked_user_feed(caller.clone(), before),
                 world.user_feed_by_rooms(caller, before),
             ]
-            .map(|page| page.answer.unwrap().news)
+            .map(|page| {
+                let events = page.answer.unwrap().news.into_iter();
+                events.map(|event| (event.position, event.body)).collect::<Vec<_>>()
+            })
         })
     };
     let first = feeds(&world);
