@@ -78,9 +78,6 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     // Copying each table into the page cache costs more CPU time than building it. Most of a table is never read during
     // its lifetime, and the rest enters the page cache when it is read.
     db.set_use_direct_io_for_flush_and_compaction(small_file::supports_direct_io(state_dir));
-    // A sync of the log waits for the requests that the disk already has, so they are kept small.
-    db.set_writable_file_max_buffer_size(256 << 10);
-    db.set_compaction_readahead_size(512 << 10);
     // Otherwise the last reader of an old table or memtable deletes it, on a thread that serves requests.
     db.set_avoid_unnecessary_blocking_io(true);
     db.set_target_file_size_base(table_bytes(state_dir));
