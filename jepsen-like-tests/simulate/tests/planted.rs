@@ -2,7 +2,7 @@
 //! feature `testing`. The bugs are described in `quorate_state_machine::planted`.
 
 use quorate_simulate::{Regions, Settings, WrongValue, run, run_with_panic_at_leader, run_with_panics};
-use quorate_state_machine::planted::{Bug, Check, plant};
+use quorate_state_machine::planted::{Bug, Check, plant, plant_panics};
 
 const SETTINGS: Settings = Settings {
     seconds: 20,
@@ -95,6 +95,7 @@ fn a_learner_that_is_not_compared() {
 
 #[test]
 fn panics_at_all_nodes_are_skipped_under_every_fault() {
+    plant_panics();
     for seed in 1..=20 {
         let outcome = run_with_panics(seed, SETTINGS);
         assert_eq!(outcome.violation, None, "seed {seed}:\n{}", outcome.trace);
@@ -103,6 +104,7 @@ fn panics_at_all_nodes_are_skipped_under_every_fault() {
 
 #[test]
 fn a_panic_at_one_node_is_not_skipped() {
+    plant_panics();
     for seed in 1..=5 {
         assert_eq!(run_with_panic_at_leader(seed, SETTINGS).violation, None, "seed {seed}");
     }
@@ -110,6 +112,7 @@ fn a_panic_at_one_node_is_not_skipped() {
 
 #[test]
 fn a_failure_that_is_not_compared() {
+    plant_panics();
     Check::FailureComparison.switch_off();
     let (_, what) = run_with_panic_at_leader(1, SETTINGS)
         .violation

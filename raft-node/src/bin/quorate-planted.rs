@@ -5,7 +5,7 @@ mod cli;
 
 use std::process::ExitCode;
 
-use quorate_state_machine::planted::{Bug, Check, plant};
+use quorate_state_machine::planted::{Bug, Check, plant, plant_panics};
 
 /// The environment variable that selects the bug.
 const VARIABLE: &str = "QUORATE_PLANTED_BUG";
@@ -29,6 +29,7 @@ fn main() -> ExitCode {
         );
         return ExitCode::from(USAGE);
     }
+    plant_panics();
     // Nodes act on the hashes of writes only if they know that they run the same commit.
     raft_node::this_build::set_commit("planted");
     eprintln!("THIS PROGRAM HAS THE PLANTED BUG {name}: it will lose or mix up data. Use it for tests only.");

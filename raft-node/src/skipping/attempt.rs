@@ -10,6 +10,7 @@ use quorate_state_machine::engine::query::query;
 use quorate_state_machine::engine::skipped::{self, CommandId, Skipped};
 use quorate_state_machine::engine::view::Visitor;
 use quorate_state_machine::feeds::journal;
+use quorate_state_machine::planted::panics_are_planted;
 use quorate_state_machine::{Envelope, Fatal, Outcome, Overlay, PackedEntry, Query, SpaceId, View, WhoAmI, apply};
 use quorate_storage::block_in_place_if;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -121,9 +122,9 @@ fn catch<T>(rules: impl FnOnce() -> Result<T, Fatal>) -> Result<T, String> {
     }
 }
 
-/// With the feature `testing`, these words in a command make it panic after its writes.
+/// After `plant_panics`, these words in a command make it panic after its writes.
 fn panic_if_planted(command: &[u8], node: u64) {
-    if cfg!(feature = "testing") {
+    if panics_are_planted() {
         let text = String::from_utf8_lossy(command);
         let is_planted =
             text.contains("planted panic at all nodes") || text.contains(&format!("planted panic at node {node}."));

@@ -70,17 +70,25 @@ pub const fn is_planted(_bug: Bug) -> bool {
     false
 }
 
+/// Always returns false, because the feature `testing` is off.
+#[cfg(not(feature = "testing"))]
+#[doc(hidden)]
+pub const fn panics_are_planted() -> bool {
+    false
+}
+
 #[cfg(feature = "testing")]
-pub use on::{clear, is_planted, plant};
+pub use on::{clear, is_planted, panics_are_planted, plant, plant_panics};
 
 #[cfg(feature = "testing")]
 mod on {
-    use std::sync::atomic::{AtomicU8, Ordering};
+    use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 
     use crate::planted::Bug;
 
     /// The active bug, or 0 for none. It applies to the whole process, not to one node, as a real bug would.
     static PLANTED: AtomicU8 = AtomicU8::new(0);
+    static PANICS: AtomicBool = AtomicBool::new(false);
 
     /// Returns whether this bug is active in this process.
     pub fn is_planted(bug: Bug) -> bool {
@@ -90,6 +98,17 @@ mod on {
     /// Activates this bug in this process, in place of any other.
     pub fn plant(bug: Bug) {
         PLANTED.store(bug as u8, Ordering::Relaxed);
+    }
+
+    #[doc(hidden)]
+    pub fn panics_are_planted() -> bool {
+        PANICS.load(Ordering::Relaxed)
+    }
+
+    /// Makes commands that contain certain words panic, until the process ends.
+    #[doc(hidden)]
+    pub fn plant_panics() {
+        PANICS.store(true, Ordering::Relaxed);
     }
 
     /// Deactivates the active bug.

@@ -1,4 +1,4 @@
-//! Commands whose rules panic. They need the feature `testing`.
+//! Commands whose rules panic. They need the feature `testing`, and a call of `plant_panics`.
 
 use quorate_service::replica::Replica;
 use quorate_state_machine::VERSION_MAX;
