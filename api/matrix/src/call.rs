@@ -370,7 +370,7 @@ impl Call<'_> {
         Ok(false)
     }
 
-    async fn write_any(&self, context: Context<'_>, mut command: Command) -> Result<Committed<Done>, Error> {
+    pub(crate) async fn write_any(&self, context: Context<'_>, mut command: Command) -> Result<Committed<Done>, Error> {
         command.check()?;
         // An upgrade can be held for days, so it must not look like an outage.
         let needed = command.traits().since;

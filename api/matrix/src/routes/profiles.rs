@@ -3,12 +3,12 @@
 use quorate_search::{NameIndex, NameQuery};
 use quorate_service::name_search::NameRead;
 use quorate_service::replica::Level;
-use quorate_state_machine::UpdateUser;
 use quorate_state_machine::chat::search::{GetSuggestedUsers, NameList};
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::matrix::{MEDIA, SetAvatarUri, ids};
 use quorate_state_machine::policy::UserSearch;
+use quorate_state_machine::{Command, UpdateUser};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -70,13 +70,18 @@ pub(super) async fn put(call: &Call<'_>) -> Reply {
                         "an avatar must be the `mxc://` URI of an upload to this server",
                     ));
                 }
-                call.write(SetAvatarUri { uri: uri.to_owned() }).await?;
-                return reply_empty();
+                return change(call, update.user, SetAvatarUri { uri: uri.to_owned() }.into()).await;
             }
         },
         _ => return Err(Error::forbidden("a profile has only `displayname` and `avatar_url`")),
     }
-    call.write(update).await?;
+    change(call, update.user.clone(), update.into()).await
+}
+
+async fn change(call: &Call<'_>, user: String, command: Command) -> Reply {
+    let position = call.write_any(call.context()?, command).await?.position;
+    let deadline = call.context()?.deadline;
+    call.service.wait_for_profile(&user, position, deadline).await;
     reply_empty()
 }
 

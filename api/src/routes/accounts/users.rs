@@ -301,6 +301,8 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         None if removed => Patch::Remove,
         None => Patch::Keep,
     };
+    let changes_profile = new_name.is_some() || display_name.is_some() || avatar.is_some();
+    let deadline = intent.deadline();
     let command = UpdateUser {
         user,
         display_name: field(display_name),
@@ -315,6 +317,11 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         (None, None) => call.write(intent, command).await?,
         (guest, bot) => call.write(intent, UpdateUserFlags::new(command, guest, bot)).await?,
     };
+    if changes_profile {
+        call.app
+            .wait_for_profile(&committed.result.user, committed.position, deadline)
+            .await;
+    }
     Ok(reply::object(StatusCode::OK, views::user(committed.result.clone()))
         .with_etag(committed.result.rev.0)
         .with_commit(&committed))

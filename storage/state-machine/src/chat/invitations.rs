@@ -265,6 +265,9 @@ pub(crate) fn delete_from_blocked<V: View>(
     user: UserId,
     changes: &[BlockChange],
 ) -> Result<(), Fatal> {
+    if !changes.iter().any(|it| it.blocked) {
+        return Ok(());
+    }
     for room in rooms_of(context, user)? {
         let sender = context
             .read()

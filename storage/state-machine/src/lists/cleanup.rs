@@ -54,6 +54,31 @@ impl Rules for ContinueCleanup {
     }
 }
 
+/// Asks whether some rooms still lack the event of this user's new name or profile. Root only.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct IsProfileSpreading(pub String);
+
+impl TypedQuery for IsProfileSpreading {
+    type Answer = bool;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<bool, Stop> {
+        let Some(user) = read.user_named(&self.0)?.filter(|_| who.is_root()) else {
+            return Ok(false);
+        };
+        Ok(read.renames()?.iter().any(|rename| rename.user == user.id)
+            || matrix::mirror::spreading::has_profile_task(read, user.id)?)
+    }
+}
+
 /// The kinds of work, named after the rows of their tasks.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Work {

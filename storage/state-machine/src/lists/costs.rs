@@ -72,6 +72,12 @@ impl Command {
             Command::SetPassword(_) | Command::ChangePassword(_) | Command::ChangePasswordKeepingDevices(_) => MEDIUM,
             Command::AdvanceRedactions(_) | Command::PutAppService(_) | Command::PutBridge(_) => STEP,
             Command::DeleteUser(_) | Command::EraseUser(_) | Command::Undelete(_) => 3 * STEP,
+            // Each may end 1,000 invitations.
+            Command::BlockUser(it) if it.blocked => 3 * STEP,
+            Command::PutAccountData(it) if it.may_block() => 3 * STEP,
+            Command::DeleteRoom(_) => 3 * STEP,
+            // Each reads a list of up to 1,000 blocks or hooks.
+            Command::BlockUser(_) | Command::PutHook(_) => STEP,
             // It may copy 2,000 bans, so two must not share a log entry.
             Command::UpgradeRoom(_) => 10 * STEP,
             _ if self.traits().long => STEP,

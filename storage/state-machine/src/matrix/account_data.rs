@@ -43,6 +43,11 @@ impl PutAccountData {
         Self { room, edit }
     }
 
+    /// Returns whether this is the list of ignored users, which blocks them.
+    pub(crate) fn may_block(&self) -> bool {
+        matches!(&self.edit, Edit::Item { kind, .. } if kind == ignoring::KIND)
+    }
+
     /// Sets a tag, or removes it if `content` is `None`.
     pub fn tag(room: RoomId, tag: String, content: Option<String>) -> Self {
         let edit = Edit::Tag { tag, content };

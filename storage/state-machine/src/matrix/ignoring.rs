@@ -12,10 +12,11 @@ use crate::engine::prelude::*;
 use crate::engine::version::WRITE_GATE;
 use crate::policy::enforce;
 
+pub(super) const KIND: &str = "m.ignored_user_list";
 const USERS: &str = "ignored_users";
 
 pub(super) fn key(user: UserId) -> at::AccountData<'static> {
-    let (room, kind) = (PutAccountData::GLOBAL, "m.ignored_user_list");
+    let (room, kind) = (PutAccountData::GLOBAL, KIND);
     at::AccountData { user, room, kind }
 }
 

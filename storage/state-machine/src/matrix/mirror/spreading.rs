@@ -7,6 +7,8 @@ use crate::matrix::devices::key_changes;
 
 /// The rows that one command spends on this, however many users it changes.
 const STEP_ROWS_MAX: usize = 1000;
+/// This many of the oldest tasks take turns. Further ones wait until one of them ends.
+const TURNS_MAX: usize = 64;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) enum Subject {
@@ -21,6 +23,7 @@ pub(crate) struct SpreadingRow {
     earlier: Revision,
     /// The first room that has not been told.
     next: RoomId,
+    last_step: Revision,
 }
 
 pub(crate) fn begin<V: View>(
@@ -37,16 +40,35 @@ pub(crate) fn begin<V: View>(
     if context.read().row(replaced)?.is_some() {
         context.delete_invisible(replaced);
     }
-    let next = RoomId(0);
-    step(context, key, SpreadingRow { subject, earlier, next })
+    let task = SpreadingRow {
+        subject,
+        earlier,
+        next: RoomId(0),
+        last_step: context.rev,
+    };
+    step(context, key, task)
 }
 
-/// Does a step of the oldest task, if there is one.
+/// Returns whether some rooms still lack the user's latest profile.
+pub(crate) fn has_profile_task<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<bool, Fatal> {
+    let Some(row) = read.row(at::MatrixUser { user })? else {
+        return Ok(false);
+    };
+    let (rev, subject) = (row.profile_rev.0, Subject::Profile as u32);
+    Ok(read.row(at::Spreading { rev, user, subject })?.is_some())
+}
+
+/// Does a step of the task that has waited longest, if there is one.
 pub(crate) fn continue_next<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
-    if let Some((key, value)) = context.read().first(&KeyGroup::all::<at::Spreading>())? {
-        let key = at::Spreading::decode(&key)?;
+    let all = KeyGroup::all::<at::Spreading>().range(context.space);
+    let tasks = context
+        .read()
+        .map_rows(all, false, TURNS_MAX, |key, task: SpreadingRow| {
+            Ok((at::Spreading::decode(key)?, task))
+        })?;
+    if let Some((key, task)) = tasks.into_iter().min_by_key(|(_, task)| task.last_step) {
         context.delete_invisible(key);
-        step(context, key, SpreadingRow::from_bytes(&value)?)?;
+        step(context, key, task)?;
         context.next_revision();
     }
     Ok(())
@@ -75,7 +97,15 @@ fn step<V: View>(context: &mut Context<'_, V>, key: at::Spreading, task: Spreadi
         }
     }
     if let Some((at::MatrixMember { room: next, .. }, _)) = rows.next() {
-        context.put_invisible(key, &SpreadingRow { next, ..task });
+        let last_step = context.rev;
+        context.put_invisible(
+            key,
+            &SpreadingRow {
+                next,
+                last_step,
+                ..task
+            },
+        );
     }
     Ok(())
 }

@@ -46,8 +46,11 @@ impl Snapshot<'_> {
     #[doc(hidden)]
     pub fn rooms_of(&self, user: UserId, limit: usize) -> Result<Vec<RoomId>, Stop> {
         MatrixRefusal::OnlyAdmins.unless(self.who.is_root())?;
-        let group = KeyGroup::of::<at::UserRoom>(user);
-        Ok(self.read.map_group(&group, limit, |_, row: UserRoomRow| Ok(row.room))?)
+        let (group, mut rooms) = (KeyGroup::of::<at::UserRoom>(user), Vec::new());
+        for room in self.read.map_group(&group, limit, |_, row: UserRoomRow| Ok(row.room))? {
+            rooms.extend(self.read.has_room(room)?.then_some(room));
+        }
+        Ok(rooms)
     }
 
     /// Returns the next receipts of all rooms, also private ones, and the last revision that was read. Root only.

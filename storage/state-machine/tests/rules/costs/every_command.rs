@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use quorate_state_machine::engine::keys::Key;
+use quorate_state_machine::matrix::PutAccountData;
 use quorate_state_machine::{
     Caller, Command, CreateRoom, EntryMeta, Envelope, Invite, ListUsers, OpenSession, Overlay, PutMember, RoomKind,
     TokenHash, VERSION_MAX, apply,
@@ -46,6 +47,28 @@ fn everyday_commands_are_light() {
     for line in ["send r hello", "sign-in ada 1", "bus-take g taker=1", "invite r ada"] {
         assert!(envelope(line).command.cost() < 100, "{line}");
     }
+}
+
+#[test]
+fn commands_that_only_a_limit_bounds_are_heavy() {
+    for line in [
+        "@ada block ben",
+        "bus-hook h https://a.example",
+        "delete-room r",
+        "delete-user ada",
+        "@ada direct ben",
+    ] {
+        assert!(envelope(line).command.cost() >= 1000, "{line}");
+    }
+    let cost = |kind: &str| {
+        Command::from(PutAccountData::item(
+            PutAccountData::GLOBAL,
+            kind.to_owned(),
+            "{}".to_owned(),
+        ))
+        .cost()
+    };
+    assert!(cost("m.ignored_user_list") >= 1000 && cost("m.direct") < 100);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Tests the changes of a user who is in more rooms than one step reaches.
 
+use quorate_state_machine::accounts::cleanup::IsProfileSpreading;
 use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::matrix::{ReadMatrix, Snapshot};
 use quorate_state_machine::{
@@ -52,6 +53,13 @@ fn finish_in_small_steps(world: &mut World) {
     panic!("the work does not end");
 }
 
+fn is_spreading(world: &World, user: &str) -> bool {
+    world
+        .query(Caller::Root, IsProfileSpreading(user.to_owned()))
+        .answer
+        .unwrap()
+}
+
 /// Reads the members in pages of one.
 fn members(world: &World, room: &str) -> Vec<Member> {
     let (mut members, mut after) = (Vec::<Member>::new(), None);
@@ -81,6 +89,7 @@ fn a_new_name_holds_at_once_in_the_rooms_that_wait_for_their_step() {
     apply_small(&mut world, &envelope("update-user ada name=eva"));
     apply_small(&mut world, &envelope("update-user eva name=zoe"));
     assert_eq!(stored(&world, "ada"), 9);
+    assert!(is_spreading(&world, "zoe") && !is_spreading(&world, "ben"));
     assert!(!disk_erasure::is_deleting(&world.memory, SpaceId::MAIN).unwrap());
     let meanwhile = [
         "@zoe send z hello",
@@ -138,6 +147,26 @@ fn a_new_profile_and_a_new_device_reach_the_last_room() {
         assert_eq!(changed(&world, rev), ["@ada:x"]);
         assert_eq!(count(&world, |key| matches!(key, Key::KeyChange(_))), 1);
     }
+}
+
+#[test]
+fn a_profile_does_not_wait_for_that_of_a_user_with_more_rooms() {
+    let mut world = world_with(&["matrix-enable x"], 90);
+    for n in 0..25 {
+        apply_lines(&mut world, &[&format!("@ben create-room b{n} group")]);
+    }
+    apply_lines(
+        &mut world,
+        &[
+            "update-user ada display_name=Countess",
+            "update-user ben display_name=Baron",
+        ],
+    );
+    assert!(is_spreading(&world, "ben"));
+    apply_lines(&mut world, &["continue-cleanup"; 2]);
+    assert!(is_spreading(&world, "ada") && !is_spreading(&world, "ben"));
+    finish_in_small_steps(&mut world);
+    assert!(!is_spreading(&world, "ada"));
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! Tests that commands on rooms stay short with many members and invitations.
 
 use quorate_state_machine::engine::keys::Key;
-use quorate_state_machine::{Caller, Command, Epoch, GetPosition, Overlay, Position, SpaceId, apply};
+use quorate_state_machine::matrix::{ReadMatrix, Snapshot};
+use quorate_state_machine::{Caller, Command, Epoch, GetPosition, Overlay, Position, SpaceId, UserId, apply};
 
 use super::undo::undelete;
 use super::{at, finish, leader_step};
@@ -39,7 +40,17 @@ fn a_large_room_is_gone_at_once_and_leaves_no_rows_when_undo_is_off() {
     let mut world = hall();
     run(&mut world, 0, "set-undo 0").response.unwrap();
     assert!(rows_scanned(&world, "delete-room hall") < 300);
+    let rooms_for_bridges = |world: &World| {
+        let read = |state: &Snapshot<'_>| state.rooms_of(UserId(1), 10);
+        world
+            .query(Caller::Root, ReadMatrix::new(true, read))
+            .answer
+            .unwrap()
+            .len()
+    };
+    assert_eq!(rooms_for_bridges(&world), 1);
     run(&mut world, 0, "delete-room hall").response.unwrap();
+    assert_eq!(rooms_for_bridges(&world), 0);
     let command = root(undelete(&world, "hall", None));
     assert!(world.apply(at(0), &command).response.is_err());
     let reads = "# Reads.\n@zoe rooms\n@zoe unread\n@zoe matrix-get-timeline 1\n---\n";
