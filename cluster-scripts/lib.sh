@@ -93,7 +93,8 @@ side_by_side() {
     reports=$(mktemp -d)
     { run_and_save_steps "$1" "$reports" >&3 | run_and_save_steps "$2" "$reports" || true; } 3>&1
     for function in "$@"; do
-        if [[ -s $reports/$function ]]; then step_report+=$(<"$reports/$function")$'\n'; else report_step "$function" 1 0 0; fi
+        if [[ -s $reports/$function ]]; then step_report+=$(<"$reports/$function")$'\n'; fi
+        if [[ ! -e $reports/$function ]]; then report_step "$function" 1 0 0; fi
     done
     rm -rf -- "$reports"
 }
