@@ -682,6 +682,10 @@ impl<S: StateStore> Replica for NodeCore<S> {
         self.builds.of(id)
     }
 
+    fn prefer_leaders(&self, nodes: Vec<u64>, deadline: std::time::Instant) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(self.store_preference(nodes, deadline))
+    }
+
     fn is_preferred_leader(&self, id: u64) -> bool {
         self.preferred().contains(id)
     }

@@ -114,6 +114,12 @@ pub trait Replica: Send + Sync + 'static {
         None
     }
 
+    /// Chooses the voters that should lead. By default it is refused.
+    #[doc(hidden)]
+    fn prefer_leaders(&self, _nodes: Vec<u64>, _deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(async { Err(AdminError::Conflict("this store has no preferred leaders".to_owned())) })
+    }
+
     /// Returns whether the operator wants this member to lead. The default is false.
     #[doc(hidden)]
     fn is_preferred_leader(&self, _id: u64) -> bool {

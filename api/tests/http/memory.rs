@@ -110,6 +110,7 @@ pub(crate) enum AdminCall {
     Add(NewNode),
     Remove(u64),
     Transfer(Option<u64>),
+    Prefer(Vec<u64>),
     Snapshot,
     Verify,
     Doctor,
@@ -549,6 +550,10 @@ impl Replica for MemoryReplica {
             Ok(to.unwrap_or(3))
         }
         .boxed()
+    }
+
+    fn prefer_leaders(&self, nodes: Vec<u64>, deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>> {
+        self.administer(AdminCall::Prefer(nodes), Some(deadline)).boxed()
     }
 
     fn take_snapshot(&self) -> BoxFuture<'_, Result<(), AdminError>> {

@@ -128,9 +128,14 @@ fn show(cluster: &Cluster, output: &Output) -> Result<(), Failure> {
 fn preferred(cluster: &Cluster) -> String {
     let nodes = cluster.nodes.iter().filter(|node| node.preferred);
     let names: Vec<String> = nodes.map(|node| format!("node {}", node.id)).collect();
+    let leads = |node: &ClusterNode| node.preferred && Some(node.id) == cluster.leader;
+    let hint = match cluster.nodes.iter().any(leads) {
+        true => "",
+        false => " (not leading now; `quorate node prefer --help` lists the reasons)",
+    };
     match names.is_empty() {
         true => String::new(),
-        false => format!("\npreferred as leader: {}", names.join(", ")),
+        false => format!("\npreferred as leader: {}{hint}", names.join(", ")),
     }
 }
 

@@ -181,6 +181,16 @@ pub enum ChangeStep {
     Failed,
 }
 
+/// The nodes that should lead.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct PreferredLeaders {
+    /// The ids of at most 16 voters. If the list is empty, any node may lead.
+    #[schemars(with = "Vec<schema::NodeId>")]
+    pub nodes: Vec<u64>,
+}
+
 /// A request to transfer leadership.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -262,6 +272,7 @@ crate::endpoints! {
     pub REMOVE_NODE: DELETE "/v1/cluster/nodes/{id}";
     pub GET_CLUSTER: GET "/v1/cluster" -> Cluster;
     pub TRANSFER_LEADERSHIP: POST "/v1/cluster/transfer" (Transfer) -> NewLeader;
+    pub PREFER_LEADERS: POST "/v1/cluster/prefer" (PreferredLeaders);
     pub TAKE_SNAPSHOT: POST "/v1/cluster/snapshot" (Nothing) -> Nothing;
     pub VERIFY_CLUSTER: GET "/v1/cluster/verify" -> Verification;
 }
@@ -315,6 +326,12 @@ impl Client {
     pub async fn transfer(&self, to: Option<u64>) -> Result<u64, Error> {
         let request = self.call(TRANSFER_LEADERSHIP, [])?.json(&Transfer { to });
         Ok(request.idempotent().await?.leader)
+    }
+
+    /// Chooses the voters that should lead. With none, any node may lead.
+    pub async fn prefer_leaders(&self, nodes: &[u64]) -> Result<(), Error> {
+        let body = PreferredLeaders { nodes: nodes.to_vec() };
+        self.call(PREFER_LEADERS, [])?.json(&body).idempotent().await
     }
 
     /// Asks one node to start a snapshot. Behind a load balancer, call [`Client::find_node`] first.

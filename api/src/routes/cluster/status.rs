@@ -22,6 +22,9 @@ use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::routes::Table;
 
+/// A longer list is refused, because the audit records it for any caller.
+const PREFERRED_NODES_MAX: usize = 16;
+
 const SINCE: Parameter = Parameter::optional(
     "since",
     || serde_json::json!({"type": "integer", "minimum": 0}),
@@ -50,6 +53,12 @@ pub(super) fn routes(table: Table) -> Table {
                 .optional_body()
                 .admin(),
             transfer,
+        )
+        .add(
+            Operation::new(wire::PREFER_LEADERS, "Choose the nodes that should lead")
+                .description("Leadership goes to one of them once it is healthy. The response does not wait for that.")
+                .admin(),
+            prefer,
         )
         .add(
             Operation::new(
@@ -105,6 +114,22 @@ pub(super) async fn transfer(call: Call) -> Result<Response, Problem> {
     let asked = call.app.replica.transfer(to, intent.deadline);
     let leader = call.change_cluster(&intent, None, event, asked).await?;
     reply::json(StatusCode::OK, &wire::NewLeader { leader })
+}
+
+async fn prefer(call: Call) -> Result<Response, Problem> {
+    let wire::PreferredLeaders { nodes, .. } = call.json()?;
+    if nodes.len() > PREFERRED_NODES_MAX {
+        return Err(Problem::bad_request(format!(
+            "nodes may have at most {PREFERRED_NODES_MAX} ids"
+        )));
+    }
+    nodes.iter().try_for_each(|id| checks::node_id("nodes", *id))?;
+    let intent = call.admin_intent(&call.params()?)?;
+    let ids: Vec<String> = nodes.iter().map(u64::to_string).collect();
+    let event = (AuditAction::PreferLeaders, vec![AuditDetail::Name(ids.join(","))]);
+    let asked = call.app.replica.prefer_leaders(nodes, intent.deadline);
+    call.change_cluster(&intent, None, event, asked).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT))
 }
 
 /// Starts a snapshot on this node, whether or not it is the leader.

@@ -89,6 +89,17 @@ async fn a_node_is_removed() {
 }
 
 #[tokio::test]
+async fn leaders_are_preferred_and_the_choice_is_cleared() {
+    let node = Node::new();
+    for (nodes, status) in [(vec![1, 2], 204), (vec![0], 400), (vec![1; 17], 400), (vec![], 204)] {
+        node.post("/v1/cluster/prefer", json!({"nodes": nodes}))
+            .await
+            .expect(status);
+    }
+    assert_eq!(asked(&node), [AdminCall::Prefer(vec![1, 2]), AdminCall::Prefer(vec![])]);
+}
+
+#[tokio::test]
 async fn leadership_is_transferred_with_or_without_a_target() {
     let node = Node::new();
     let reply = node.post(TRANSFER, json!({"to": 2})).await.expect(200);

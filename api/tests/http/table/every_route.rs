@@ -240,8 +240,8 @@ fn body(route: &Route) -> Vec<Case> {
         cases.push(bad(sound.clone().body(Value::Object(fields).to_string())).with_detail(name));
     }
     for name in schema["properties"].as_object().into_iter().flat_map(Map::keys) {
-        // The fields `data` and `value` accept any JSON type.
-        if name != "data" && name != "value" {
+        // The fields `data` and `value` accept any JSON type, and `nodes` is a list of numbers.
+        if name != "data" && name != "value" && name != "nodes" {
             cases.push(bad(with(name, json!([1]))));
         }
         let is_a_value = (name == "value" && route.pattern.starts_with("/v1/records/"))

@@ -8,14 +8,17 @@ use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use futures::future::join_all;
+use quorate_service::replica::{AdminError, WriteOptions};
+use quorate_state_machine::PutData;
+use quorate_state_machine::engine::version::REPAIRS;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
-pub use super::preferred::Preference;
-use super::preferred::Preferred;
+use super::preferred::{Preference, Preferred};
 use crate::node::NodeCore;
 use crate::peers::admin::ChangeStep;
 use crate::peers::frame::{PROTOCOL_REGIONS, Reply, Request};
+use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
 
 /// The key of the [`Preference`] in root's private data.
 pub const PREFERENCE_KEY: &str = "preferred-leaders";
@@ -57,6 +60,38 @@ impl<S: StateStore> NodeCore<S> {
             if known.preference != preference {
                 *known = Preferred::new(preference);
             }
+        }
+    }
+
+    /// Replaces the preference.
+    pub(crate) async fn store_preference(
+        &self,
+        nodes: Vec<u64>,
+        deadline: std::time::Instant,
+    ) -> Result<(), AdminError> {
+        // An older leader would ignore the choice, and the audit could not record it.
+        let allowed = self.await_version_for(REPAIRS, "a preferred leader", Instant::from_std(deadline));
+        allowed.await.map_err(AdminError::Conflict)?;
+        let voters: Vec<u64> = self.raft.voter_ids().collect();
+        if let Some(id) = nodes.iter().find(|id| !voters.contains(id)) {
+            return Err(AdminError::Invalid(format!("node {id} is not a voter of this cluster")));
+        }
+        let preference = Preference {
+            nodes: nodes.into_iter().collect(),
+            set_at_ms: crate::clock::wall_ms(),
+        };
+        let (key, value) = (
+            PREFERENCE_KEY.to_owned(),
+            Some(serde_json::json!(preference).to_string()),
+        );
+        let command = internal_command(PutData { key, value }.into(), INTERNAL_REQUEST_ID);
+        let options = WriteOptions {
+            deadline,
+            redirect: false,
+        };
+        match self.write_command(command.encode().into(), options).await?.response {
+            Ok(_) => Ok(()),
+            Err(refused) => Err(AdminError::Conflict(refused.detail)),
         }
     }
 

@@ -14,10 +14,10 @@ const ATTEMPTS_AGE_MAX: Duration = Duration::from_secs(3600);
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Preference {
-    pub nodes: BTreeSet<u64>,
+pub(super) struct Preference {
+    pub(super) nodes: BTreeSet<u64>,
     /// Makes the same nodes a new preference, which ends all waits.
-    pub set_at_ms: u64,
+    pub(super) set_at_ms: u64,
 }
 
 /// What a node remembers until the preference changes.

@@ -142,6 +142,8 @@ actions! {
     ChangeAddress = "mail.request";
     #[doc(hidden)]
     ConfirmAddress = "mail.confirm";
+    #[doc(hidden)]
+    PreferLeaders = "cluster.prefer";
 }
 
 impl AuditAction {
