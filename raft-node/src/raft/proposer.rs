@@ -243,6 +243,7 @@ impl Proposer {
                     since: now,
                 },
                 rows: weight.rows,
+                room: weight.room,
                 latest: deadline - deadline.saturating_duration_since(now) / 4,
             };
             refuse(self.flow.push(job, weight.is_urgent, || (self.find_user)(&command)));

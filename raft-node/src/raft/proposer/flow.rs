@@ -122,7 +122,7 @@ impl<T> SharedFlow<T> {
         if !is_urgent {
             let mixed_rows = flow.mixed_rows + if is_light { 0 } else { job.rows };
             let is_repeated = job.rows >= REPEATED_ROWS_MIN && flow.note_larger(user, now);
-            if flow.heavy.claims(user, job.rows, now) || is_repeated || mixed_rows > MIXED_ROWS_MAX {
+            if flow.heavy.claims(user, job.rows, job.room, now) || is_repeated || mixed_rows > MIXED_ROWS_MAX {
                 let is_committing = flow.is_committing(now);
                 return flow.heavy.push(user, job, is_committing);
             }
@@ -147,12 +147,13 @@ mod tests {
         Job {
             waiting,
             rows,
+            room: Some(1),
             latest: since,
         }
     }
 
     #[test]
-    fn only_other_users_and_urgent_commands_pass_a_flood() {
+    fn other_users_and_urgent_commands_pass_a_flood() {
         let now = Instant::now();
         let flow = SharedFlow::<u32>::new(now);
         flow.push(job(30, now), false, || panic!("a plain send needs no user"));
@@ -168,6 +169,18 @@ mod tests {
         let mut flow = flow.lock();
         assert!(std::iter::from_fn(|| flow.light.pop()).eq([30, 700, 32, 33]));
         assert_eq!(flow.heavy.pop(None, now, &mut Vec::new()).unwrap().0, [701, 31]);
+    }
+
+    #[test]
+    fn a_light_command_follows_only_its_users_sends_to_the_same_room() {
+        let now = Instant::now();
+        let flow = SharedFlow::<u32>::new(now);
+        for (rows, room) in [(2000, None), (2001, Some(1)), (30, Some(1)), (31, Some(2)), (32, None)] {
+            flow.push(Job { room, ..job(rows, now) }, false, || Some(UserId(1)));
+        }
+        let mut flow = flow.lock();
+        assert!(std::iter::from_fn(|| flow.light.pop()).eq([31, 32]));
+        assert_eq!(flow.heavy.pop(None, now, &mut Vec::new()).unwrap().0, [2000, 2001, 30]);
     }
 
     #[test]

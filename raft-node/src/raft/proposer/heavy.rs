@@ -1,4 +1,5 @@
-//! Where heavy commands wait, with the later commands of their users. They get entries of their own, and users take turns.
+//! Where heavy commands wait, with their users' later sends to the same rooms. They get entries of their own, and users
+//! take turns.
 //!
 //! While other users write light commands, those entries are short, and each is followed by a rest. The rest depends on
 //! the time that the entry really took, so an estimate that is too high costs little. ADR 5 has the reasons.
@@ -25,14 +26,16 @@ const EXCESS_FACTOR: u32 = 100;
 const REST_MAX: Duration = Duration::from_secs(2);
 /// A user is not charged more for a row. A longer time is the machine's fault.
 const ROW_TIME_MAX: Duration = Duration::from_micros(10);
-/// About what a byte takes on the network and in the log.
-const BYTE_NS: u64 = 4;
+/// About what a byte takes on the network and in the log. Most of that is for fresh pages of memory.
+const BYTE_NS: u64 = 12;
 /// If this many users wait for too long, further users are refused too.
 const MANY_USERS: usize = 64;
 
 pub(super) struct Job<T> {
     pub(super) waiting: Waiting<T>,
     pub(super) rows: u32,
+    /// The hash of a send's room.
+    pub(super) room: Option<u64>,
     /// After this time the command is refused, because it might not be answered before its deadline.
     pub(super) latest: Instant,
 }
@@ -109,12 +112,12 @@ impl<T> Heavy<T> {
     }
 
     /// Returns whether the command must wait here because of its user's earlier ones. Notes that others write.
-    pub(super) fn claims(&mut self, user: User, rows: u32, now: Instant) -> bool {
+    pub(super) fn claims(&mut self, user: User, rows: u32, room: Option<u64>, now: Instant) -> bool {
         let (line, is_light) = (self.lines.get(&user), rows <= LIGHT_ROWS_MAX);
         if line.is_none() && is_light {
             self.contended_until = now + QUIET;
         }
-        line.is_some_and(|line| !is_light || !line.jobs.is_empty())
+        line.is_some_and(|line| !is_light || (room.is_some() && line.jobs.iter().any(|job| job.room == room)))
     }
 
     pub(super) fn is_contended(&self, now: Instant) -> bool {

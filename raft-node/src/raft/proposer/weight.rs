@@ -3,6 +3,7 @@
 
 use quorate_state_machine::{Caller, Command, Envelope};
 use quorate_storage::block_in_place_if;
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::raft::internal_command::INTERNAL_REQUEST_ID;
 
@@ -24,6 +25,8 @@ pub(crate) struct Weight {
     pub(super) rows: u32,
     /// Whether the command never waits among the heavy ones.
     pub(super) is_urgent: bool,
+    /// The hash of a send's room. A user's sends to one room keep their order, because a WebSocket can have many in flight.
+    pub(super) room: Option<u64>,
 }
 
 impl Weight {
@@ -40,8 +43,18 @@ impl Weight {
         Self {
             rows,
             is_urgent: envelope.is_some_and(|it| is_urgent(it, rows)),
+            room: envelope.and_then(|it| room_of(&it.command)),
         }
     }
+}
+
+fn room_of(command: &Command) -> Option<u64> {
+    let room = match command {
+        Command::SendMessages(it) => &it.room,
+        Command::StartStreaming(it) => &it.send.room,
+        _ => return None,
+    };
+    Some(xxh3_64(room.as_bytes()))
 }
 
 fn is_urgent(envelope: &Envelope, rows: u32) -> bool {

@@ -4,11 +4,17 @@ use super::*;
 
 const ANN: User = Some(UserId(1));
 const BOB: User = Some(UserId(2));
+const HALL: Option<u64> = Some(1);
 const MS: Duration = Duration::from_millis(1);
 
 fn job(command: u32, rows: u32, bytes: usize, since: Instant) -> Job<u32> {
     let (waiting, latest) = (Waiting { command, bytes, since }, since + MS * 60_000);
-    Job { waiting, rows, latest }
+    Job {
+        waiting,
+        rows,
+        room: HALL,
+        latest,
+    }
 }
 
 /// Returns how many of Ann's commands start within 2 s, if each takes `takes_ms` and `writer` sends every 5 ms.
@@ -21,7 +27,7 @@ fn started(takes_ms: u32, writer: User) -> usize {
     for ms in 0..2000_u32 {
         let now = start + MS * ms;
         if ms.is_multiple_of(5) {
-            heavy.claims(writer, 30, now);
+            heavy.claims(writer, 30, HALL, now);
         }
         if in_flight.front().is_some_and(|it| it.0 == ms) {
             heavy.on_result(in_flight.pop_front().unwrap().1, MS * takes_ms, now);
@@ -49,7 +55,7 @@ fn users_take_turns_and_keep_their_order() {
     for (user, number) in [(ANN, 1), (ANN, 2), (ANN, 3), (BOB, 4)] {
         heavy.push(user, job(number, 5000, 1, now), true);
     }
-    assert!(heavy.claims(ANN, 30, now), "a send follows its user's batch");
+    assert!(heavy.claims(ANN, 30, HALL, now), "a send follows its user's batch");
     assert!(
         heavy.pop(Some(now), now, &mut refused).is_none(),
         "a batch follows earlier sends"
@@ -59,7 +65,7 @@ fn users_take_turns_and_keep_their_order() {
         assert_eq!(commands, expected);
         heavy.on_result(shares, MS, now);
     }
-    assert!(!heavy.claims(ANN, 30, now));
+    assert!(!heavy.claims(ANN, 30, HALL, now));
     assert!(!heavy.sweep(now + QUIET));
 }
 
