@@ -27,7 +27,7 @@ pub struct SnapshotWriter {
     offset: u64,
     opened: Option<File>,
     unsynced_bytes: u64,
-    /// The running sync of `opened`. The next chunks are written meanwhile.
+    /// The running sync of `opened` or of the file before it. The next chunks are written meanwhile.
     syncing: Option<JoinHandle<io::Result<()>>>,
     received_bytes: u64,
     /// Set after an error. The contents on disk are then unknown, so no more chunks are accepted.
@@ -94,7 +94,7 @@ impl SnapshotWriter {
     }
 
     /// Checks that every file is complete, and makes the directory and its name durable.
-    pub fn finish(self) -> io::Result<SnapshotDir> {
+    pub fn finish(mut self) -> io::Result<SnapshotDir> {
         if self.failed {
             return Err(refused("the snapshot was abandoned after an error".to_owned()));
         }
@@ -108,6 +108,7 @@ impl SnapshotWriter {
                 self.manifest.total_bytes()
             )));
         }
+        self.finish_sync()?;
         let path = &self.dir;
         small_file::sync_dir(path).map_err(|error| failed("sync", path, error))?;
         let parent = parent(path);
@@ -172,7 +173,7 @@ impl SnapshotWriter {
             return Ok(());
         };
         let synced = thread.join().expect("a sync does not panic");
-        synced.map_err(|error| failed("sync", &self.path(), error))
+        synced.map_err(|error| failed("sync a file in", &self.dir, error))
     }
 
     /// Syncs completed files and advances to the next incomplete one. Empty files are created here, because they get no
@@ -190,7 +191,7 @@ impl SnapshotWriter {
                 None => append_at(&path, self.offset)?,
             };
             self.finish_sync()?;
-            complete.sync_all().map_err(|error| failed("sync", &path, error))?;
+            self.syncing = Some(Builder::new().spawn(move || complete.sync_all())?);
             self.file += 1;
             self.offset = 0;
             self.unsynced_bytes = 0;

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use quorate_cli::terminal::exit::Failure;
 use tokio::sync::{Semaphore, oneshot};
 
-use crate::backup::repository::{REQUESTS_AT_ONCE, SMALL_UPLOADS_AT_ONCE};
+use crate::backup::repository::{REQUESTS_AT_ONCE, SMALL_UPLOADS_AT_ONCE, TABLES_AT_ONCE};
 
 /// The suffix of files that are still being written.
 const PART: &str = ".part";
@@ -19,7 +19,8 @@ const PART: &str = ".part";
 const NODE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The threads of a node that use directories. If a mount hangs they never end, and further operations time out.
 /// Small uploads, large uploads and a base together leave some for the log.
-static NODE_THREADS: Semaphore = Semaphore::const_new(SMALL_UPLOADS_AT_ONCE + 4 * REQUESTS_AT_ONCE);
+static NODE_THREADS: Semaphore =
+    Semaphore::const_new(SMALL_UPLOADS_AT_ONCE + 3 * REQUESTS_AT_ONCE + 2 * TABLES_AT_ONCE);
 
 #[derive(Clone)]
 pub struct Directory {

@@ -45,6 +45,8 @@ const HEADS_READ_MAX: usize = 8;
 const VERSION: u32 = 1;
 /// The number of requests to the destination that run at once. Each holds a part or a segment in memory.
 pub(crate) const REQUESTS_AT_ONCE: usize = 4;
+/// The number of tables that are stored or fetched at once. Most have one part, so a distant bucket needs several.
+pub(crate) const TABLES_AT_ONCE: usize = 8;
 /// The number of small uploaded files that a node copies at once. Further ones wait.
 pub(crate) const SMALL_UPLOADS_AT_ONCE: usize = 16;
 

@@ -16,7 +16,7 @@ use quorate_storage::transfer::{FileEntry, Pieces};
 
 use super::replay::{self, Reached};
 use super::timeline::{Chain, Until};
-use super::{REQUESTS_AT_ONCE, Repository, blocking, format_ms, is_damage};
+use super::{Repository, TABLES_AT_ONCE, blocking, format_ms, is_damage};
 
 /// The number of segments that are read ahead. Most are small, and none has more than a few MiB.
 const SEGMENTS_AT_ONCE: usize = 16;
@@ -116,7 +116,7 @@ impl Repository {
             Ok::<_, Failure>(content.bytes)
         };
         let unpacked = stream::iter(manifest.files).map(unpack);
-        let (mut unpacked, mut done) = (pin!(unpacked.buffer_unordered(REQUESTS_AT_ONCE / 2)), 0);
+        let (mut unpacked, mut done) = (pin!(unpacked.buffer_unordered(TABLES_AT_ONCE)), 0);
         while let Some(bytes) = unpacked.try_next().await? {
             done += bytes;
             observe(Event::Unpacked(done, files.total_bytes()));

@@ -23,7 +23,7 @@ use tokio::time::{Instant, timeout};
 use super::worker::Worker;
 use crate::backup::repository::base::{Base, Manifest};
 use crate::backup::repository::contents::{PART_BYTES, Part};
-use crate::backup::repository::{REQUESTS_AT_ONCE, blocking};
+use crate::backup::repository::{REQUESTS_AT_ONCE, TABLES_AT_ONCE, blocking};
 use crate::files::all_referenced;
 
 /// How long a base waits for the log before it. Its next attempt finds its contents stored.
@@ -70,10 +70,7 @@ impl Worker<'_> {
             let path = dir.path().join(name);
             async move { self.repository.put_content(content, read_parts(&path)?).await }
         });
-        copies
-            .buffer_unordered(REQUESTS_AT_ONCE / 2)
-            .try_collect::<()>()
-            .await?;
+        copies.buffer_unordered(TABLES_AT_ONCE).try_collect::<()>().await?;
         drop(dir);
         let all = std::mem::take(&mut manifest.uploads).into_iter();
         let (present, lacking): (Vec<_>, Vec<_>) = block_in_place(|| all.partition(|content| is_in(&stored, *content)));
