@@ -3,7 +3,7 @@
 mod confirmation;
 pub(crate) mod contact;
 #[doc(hidden)]
-pub mod preference;
+pub(crate) mod preference;
 pub(crate) mod preferred;
 
 use std::time::Duration;

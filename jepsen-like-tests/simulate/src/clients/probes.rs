@@ -1,8 +1,9 @@
 //! Single requests that a scenario makes at a chosen node and time.
 
-use quorate_state_machine::PutData;
-use raft_node::cluster::leadership::preference::PREFERENCE_KEY;
-use serde_json::json;
+use std::time::Duration;
+
+use quorate_service::replica::Replica;
+use raft_node::peers::frame::Reply;
 use tokio::time::Instant;
 
 use super::{ClientState, create_room, write};
@@ -40,8 +41,16 @@ impl Probe {
                 .await
                 .is_ok(),
             Self::Prefer { id } => {
-                let (key, value) = (PREFERENCE_KEY.to_owned(), Some(json!({ "nodes": [id] }).to_string()));
-                write(stage, core, PutData { key, value }.into(), None).await.is_ok()
+                let applied = core.applied.borrow().log_id.map_or(0, |last| last.index);
+                let is_fit = |wanted: u64| matches!(core.fitness(wanted), Reply::Fitness { fit_run: Some(_), .. });
+                if !is_fit(applied) || is_fit(applied + 1) {
+                    stage.report_violation(format!("node {node} must be fit to lead exactly if it does not lag"));
+                }
+                let deadline = (began + Duration::from_secs(5)).into_std();
+                if core.prefer_leaders(vec![id, 99], deadline).await.is_ok() {
+                    stage.report_violation("a node that is not a voter was preferred".to_owned());
+                }
+                core.prefer_leaders(vec![id], deadline).await.is_ok()
             }
         };
         if has_succeeded {

@@ -21,7 +21,7 @@ use crate::peers::frame::{PROTOCOL_REGIONS, Reply, Request};
 use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command};
 
 /// The key of the [`Preference`] in root's private data.
-pub const PREFERENCE_KEY: &str = "preferred-leaders";
+const PREFERENCE_KEY: &str = "preferred-leaders";
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a hand-over for any other reason stands, unless the former leader stops.
@@ -78,7 +78,7 @@ impl<S: StateStore> NodeCore<S> {
         }
         let preference = Preference {
             nodes: nodes.into_iter().collect(),
-            set_at_ms: crate::clock::wall_ms(),
+            set_at_index: self.applied.borrow().index(),
         };
         let (key, value) = (
             PREFERENCE_KEY.to_owned(),
@@ -108,7 +108,8 @@ impl<S: StateStore> NodeCore<S> {
     }
 
     /// Answers [`Request::Fitness`].
-    pub(crate) fn fitness(&self, applied_min: u64) -> Reply {
+    #[doc(hidden)]
+    pub fn fitness(&self, applied_min: u64) -> Reply {
         let applied = self.applied.borrow().index();
         let is_fit = applied >= applied_min
             && self.readiness().is_ok()

@@ -17,7 +17,7 @@ const ATTEMPTS_AGE_MAX: Duration = Duration::from_secs(3600);
 pub(super) struct Preference {
     pub(super) nodes: BTreeSet<u64>,
     /// Makes the same nodes a new preference, which ends all waits.
-    pub(super) set_at_ms: u64,
+    pub(super) set_at_index: u64,
 }
 
 /// What a node remembers until the preference changes.
