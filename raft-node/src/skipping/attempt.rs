@@ -15,6 +15,9 @@ use quorate_state_machine::{Envelope, Fatal, Outcome, Overlay, PackedEntry, Quer
 use quorate_storage::block_in_place_if;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+/// A command of this cost takes about a millisecond, and is applied on a blocking thread.
+const BLOCKING_ROWS_MIN: u32 = 500;
+
 /// For the offset of each command that is skipped, the index of the decision.
 pub(crate) type ToSkip = BTreeMap<usize, u64>;
 
@@ -62,8 +65,8 @@ pub(crate) fn apply_entry(
         }
         let applied = catch(|| {
             let envelope = Envelope::decode(command)?;
-            block_in_place_if(envelope.command.traits().long, || apply(overlay, meta, envelope))
-                .inspect(|_| panic_if_planted(command, node))
+            let is_long = envelope.command.traits().long || envelope.command.cost() >= BLOCKING_ROWS_MIN;
+            block_in_place_if(is_long, || apply(overlay, meta, envelope)).inspect(|_| panic_if_planted(command, node))
         });
         let outcome = applied.map_err(|reason| failed(offset, reason))?;
         // Check at once, because this build may be unable to read the commands that follow.

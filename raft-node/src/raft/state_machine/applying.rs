@@ -20,6 +20,8 @@ use crate::skipping::stall::{Cause, Failure};
 /// a message, which take half a millisecond. (Commands that are slow regardless of their size declare that in their
 /// traits.)
 const BLOCKING_BYTES_MIN: usize = 32 << 10;
+/// So many changes are written on a blocking thread. They take about a millisecond, and a short command can cause them.
+const BLOCKING_CHANGES_MIN: usize = 1000;
 
 /// Most commands change at most this many topics.
 const USUAL_TOPICS: usize = 4;
@@ -193,8 +195,8 @@ impl<S: StateStore> Machine<S> {
         })?;
         self.advance(batch);
         let membership = self.membership.encode();
-        self.state
-            .write(changes, &Applied { last, membership })
+        let is_long = changes.len() >= BLOCKING_CHANGES_MIN;
+        block_in_place_if(is_long, || self.state.write(changes, &Applied { last, membership }))
             .map_err(ApplyError::other)?;
         self.cache = cache;
         for (index, hash) in hashes {

@@ -264,6 +264,8 @@ impl Backend for Writer {
             }
             self.tail.offset = 0;
         }
+        // Otherwise a short record after a large entry makes the buffer grow, which copies that entry again.
+        self.encoder.bytes.reserve(bytes);
         let mut locations = Vec::new();
         for step in &changes {
             let at = self.encoder.bytes.len();
