@@ -136,6 +136,12 @@ pub trait StateStore: Clone + Send + Sync + 'static {
         1
     }
 
+    /// Returns how long large writes should pause after each MiB, so that the store catches up before it stalls all writes.
+    #[doc(hidden)]
+    fn write_pause(&self) -> Duration {
+        Duration::ZERO
+    }
+
     /// Returns whether the checkpoints of this store consist of tables, which [`check_tables`] can check.
     #[doc(hidden)]
     fn has_tables(&self) -> bool {

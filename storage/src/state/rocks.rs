@@ -34,7 +34,7 @@ use super::pointer::Pointer;
 use super::read_cache::ReadCache;
 use super::rocks_options::{TABLE_BYTES_MIN, db_options, table_bytes};
 use super::snapshot_view::SnapshotView;
-use super::throttle::{Load, PENDING_BYTES_PER_TABLE};
+use super::throttle::{Load, PENDING_BYTES_PER_TABLE, write_pause};
 use super::{
     Applied, DeferredHash, StateOptions, StateStats, StateStore, applied, inspect_checkpoint, refuse_reserved,
     small_ranges, stall,
@@ -267,19 +267,19 @@ impl RocksState {
 impl StateStore for RocksState {
     fn read<R>(&self, f: impl FnOnce(&dyn View) -> R) -> R {
         let current = self.current();
-        self.shared.load.record_use(|| current.level0_tables());
+        self.shared.load.record_read(|| current.level0_tables());
         f(&self.view(&current, Some(&current.read_cache)))
     }
 
     fn read_once<R>(&self, f: impl FnOnce(&dyn View) -> R) -> R {
         let current = self.current();
-        self.shared.load.record_use(|| current.level0_tables());
+        self.shared.load.record_read(|| current.level0_tables());
         f(&self.view(&current, None))
     }
 
     fn read_reporting_waits<R>(&self, on_wait: &dyn Fn(Duration), f: impl FnOnce(&dyn View) -> R) -> R {
         let current = self.current();
-        self.shared.load.record_use(|| current.level0_tables());
+        self.shared.load.record_read(|| current.level0_tables());
         f(&self.view(&current, None).reporting_waits(on_wait))
     }
 
@@ -420,6 +420,12 @@ impl StateStore for RocksState {
         self.shared.options.row_cache_factor()
     }
 
+    fn write_pause(&self) -> Duration {
+        let current = self.current();
+        let (tables, pending_bytes) = current.backlog();
+        write_pause(tables, pending_bytes, current.number("rocksdb.num-immutable-mem-table"))
+    }
+
     fn has_tables(&self) -> bool {
         true
     }
@@ -494,10 +500,21 @@ impl Generation {
 
     /// Returns how far compactions are behind, counted in tables of level 0.
     fn level0_tables(&self) -> u64 {
-        let found = self.db.property_value("rocksdb.num-files-at-level0").ok().flatten();
-        let tables: u64 = found.and_then(|number| number.parse().ok()).unwrap_or(0);
-        let pending = self.db.property_int_value("rocksdb.estimate-pending-compaction-bytes");
-        tables + pending.ok().flatten().unwrap_or(0) / PENDING_BYTES_PER_TABLE
+        let (tables, pending_bytes) = self.backlog();
+        tables + pending_bytes / PENDING_BYTES_PER_TABLE
+    }
+
+    /// Returns the number of tables on level 0, and the bytes that compactions have yet to rewrite.
+    fn backlog(&self) -> (u64, u64) {
+        (
+            self.number("rocksdb.num-files-at-level0"),
+            self.number("rocksdb.estimate-pending-compaction-bytes"),
+        )
+    }
+
+    fn number(&self, property: &str) -> u64 {
+        let found = self.db.property_value(property).ok().flatten();
+        found.and_then(|number| number.parse().ok()).unwrap_or(0)
     }
 
     fn remember_deleted(&self, ranges: Vec<KeyRange>) {

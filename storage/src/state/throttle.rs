@@ -24,7 +24,14 @@ pub(super) const COMPACT_FROM: u64 = 8;
 /// How much a compaction sleeps. In each pair `(tables, ratio)`, `ratio` is the ratio of sleep to work while level 0
 /// has fewer than `tables` tables. So the further compaction falls behind the writes, the less it sleeps. From the last
 /// pair's number of tables on, it does not sleep at all, because RocksDB will soon slow down writes.
-const SLEEP_RATIOS: [(u64, u32); 4] = [(11, 7), (14, 3), (17, 2), (20, 1)];
+const SLEEP_RATIOS: [(u64, u32); 3] = [(11, 7), (14, 3), (BEHIND_FROM, 1)];
+/// From this many tables on, large writes pause. The pause doubles with each further table, up to about a second.
+const BEHIND_FROM: u64 = 16;
+const PAUSE_MIN: Duration = Duration::from_millis(8);
+const DOUBLINGS_MAX: u64 = 7;
+/// With this many full memtables, large writes pause too. With one more, RocksDB slows down all writes.
+const UNFLUSHED_MAX: u64 = 2;
+const UNFLUSHED_PAUSE: Duration = Duration::from_millis(250);
 /// The number of level 0 tables at which RocksDB slows down writes. At `STOP_AT` it stops them.
 pub(super) const SLOW_DOWN_FROM: u64 = 28;
 pub(super) const STOP_AT: u64 = 44;
@@ -34,6 +41,8 @@ pub(super) const PENDING_BYTES_PER_TABLE: u64 = 1 << 30;
 
 /// After this time without reads or writes, the node counts as idle and compactions do not sleep.
 const IDLE_AFTER: Duration = Duration::from_millis(100);
+/// Reads count only if this many come within [`IDLE_AFTER`], because the node's own polls read too.
+const BUSY_READS: u64 = 50;
 /// The minimum working time between two sleeps. It is long compared to a context switch, and short compared to the
 /// fsync and round trip that a request waits for anyway.
 const WORK_MIN: Duration = Duration::from_millis(1);
@@ -45,6 +54,20 @@ const SLEEP_MAX: Duration = Duration::from_millis(20);
 const ROWS_PER_CLOCK_CHECK: usize = 128;
 const BYTES_PER_CLOCK_CHECK: usize = 64 << 10;
 
+/// See [`super::StateStore::write_pause`].
+pub(super) fn write_pause(level0_tables: u64, pending_bytes: u64, unflushed: u64) -> Duration {
+    // A large state often has many GiB of waiting work. It causes a pause from half of RocksDB's limit on.
+    let tables = level0_tables.max(pending_bytes / (2 * PENDING_BYTES_PER_TABLE));
+    let excess = tables.checked_sub(BEHIND_FROM);
+    let pause = excess.map_or(Duration::ZERO, |excess| {
+        PAUSE_MIN * (1_u32 << excess.min(DOUBLINGS_MAX))
+    });
+    match unflushed >= UNFLUSHED_MAX {
+        true => pause.max(UNFLUSHED_PAUSE),
+        false => pause,
+    }
+}
+
 /// The current load on the state, as reported by readers and writers.
 #[derive(Debug)]
 pub(super) struct Load {
@@ -54,6 +77,9 @@ pub(super) struct Load {
     /// The number of level 0 tables, refreshed by a read or write at most once per [`IDLE_AFTER`].
     level0_tables: AtomicU64,
     counted_us: AtomicU64,
+    reads: AtomicU64,
+    /// When `reads` last reached a multiple of [`BUSY_READS`].
+    reads_us: AtomicU64,
     /// The number of callers that are waiting for a compaction.
     waiters: AtomicUsize,
 }
@@ -66,6 +92,8 @@ impl Load {
             last_use_us: AtomicU64::new(0),
             level0_tables: AtomicU64::new(0),
             counted_us: AtomicU64::new(0),
+            reads: AtomicU64::new(0),
+            reads_us: AtomicU64::new(0),
             waiters: AtomicUsize::new(0),
         })
     }
@@ -77,7 +105,22 @@ impl Load {
         Unthrottled(self)
     }
 
-    /// Records a read or write. Counting the tables takes a RocksDB lock, so `young_tables` is only called
+    pub(super) fn record_read(&self, young_tables: impl FnOnce() -> u64) {
+        if self.count_read(Instant::now) {
+            self.record_use(young_tables);
+        }
+    }
+
+    /// Returns whether this read ends a quick run of [`BUSY_READS`].
+    fn count_read(&self, now: impl FnOnce() -> Instant) -> bool {
+        if !(self.reads.fetch_add(1, Ordering::Relaxed) + 1).is_multiple_of(BUSY_READS) {
+            return false;
+        }
+        let now_us = self.us_at(now());
+        now_us.saturating_sub(self.reads_us.swap(now_us, Ordering::Relaxed)) <= IDLE_AFTER.as_micros() as u64
+    }
+
+    /// Records a write or many reads. Counting the tables takes a RocksDB lock, so `young_tables` is only called
     /// occasionally.
     pub(super) fn record_use(&self, young_tables: impl FnOnce() -> u64) {
         let now_us = self.us_at(Instant::now());
@@ -212,6 +255,27 @@ mod tests {
         assert!(rests.is_sorted_by(|before, after| before >= after), "{rests:?}");
         assert_eq!(rests[usize::try_from(COMPACT_FROM).unwrap()], 7);
         assert_eq!(rests.last(), Some(&0));
+    }
+
+    #[test]
+    fn large_writes_pause_after_the_sleeps_end_and_before_rocksdb_slows_down() {
+        for tables in 0..STOP_AT {
+            let (load, now) = load(tables);
+            assert_eq!(write_pause(tables, 0, 1).is_zero(), load.sleep_ratio(now) > 0);
+        }
+        assert_eq!(write_pause(SLOW_DOWN_FROM - 4, 0, 0).as_secs(), 1);
+        assert_eq!(write_pause(0, 60 << 30, 0).as_secs(), 1);
+        assert_eq!(write_pause(0, 0, 2), UNFLUSHED_PAUSE);
+    }
+
+    #[test]
+    fn polls_are_not_load() {
+        let is_load = |every_ms: u64| {
+            let load = Load::new();
+            (1..1000_u64).any(|read| load.count_read(|| load.began + Duration::from_millis(read * every_ms)))
+        };
+        assert!(!is_load(5));
+        assert!(is_load(1));
     }
 
     #[test]

@@ -97,8 +97,12 @@ fn reads_and_writes_throttle_compactions() {
     drop(state);
     let state = open(dir.path()).unwrap();
     assert!(!in_use(&state));
-    state.read(|view| view.get(b"row 1").unwrap());
-    assert!(in_use(&state));
+    let is_in_use_after_read = || {
+        state.read(|view| view.get(b"row 1").unwrap());
+        in_use(&state)
+    };
+    assert!(!is_in_use_after_read());
+    assert!((0..100_000).any(|_| is_in_use_after_read()));
 }
 
 /// RocksDB passes each row to the filter that throttles compactions, and would drop any row that the filter does not
