@@ -193,6 +193,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
         on_fatal.clone(),
     )
     .with_users_of(state.clone())
+    .with_pauses_of(state.clone())
     .with_apply_times(apply_times);
     let core = Arc::new_cyclic(|core: &Weak<NodeCore<S>>| {
         let round_trips = RoundTrips::new(config);

@@ -85,6 +85,8 @@ struct QueuedCommand {
 type Answer = oneshot::Sender<Result<Outcome, ProposeError>>;
 /// Returns the user who has sent an encoded envelope.
 type FindUser = Arc<dyn Fn(&[u8]) -> User + Send + Sync>;
+/// Calls [`StateStore::write_pause`].
+type StorePause = Arc<dyn Fn() -> Duration + Send + Sync>;
 
 const QUEUED: u8 = 0;
 const PROPOSED: u8 = 1;
@@ -93,6 +95,7 @@ const CANCELLED: u8 = 2;
 #[derive(Clone)]
 pub struct Proposer {
     find_user: FindUser,
+    store_pause: StorePause,
     /// Commands that may be delayed to share an entry with others.
     delayable: mpsc::Sender<QueuedCommand>,
     arrived: Arc<Notify>,
@@ -133,6 +136,7 @@ impl Proposer {
         let bytes = Arc::new(Semaphore::new(DELAYABLE_BYTES_MAX));
         Self {
             find_user: Arc::new(|_| None),
+            store_pause: Arc::new(|| Duration::ZERO),
             delayable: patient,
             arrived,
             bytes,
@@ -157,6 +161,12 @@ impl Proposer {
             Some(state.read(|view| query(view, &mut who)).ok()?.answer.ok()?.id)
         });
         Self { find_user, ..self }
+    }
+
+    /// Slows down heavy commands while the compactions of this state are behind.
+    pub(crate) fn with_pauses_of(self, state: impl StateStore) -> Self {
+        let store_pause: StorePause = Arc::new(move || state.write_pause());
+        Self { store_pause, ..self }
     }
 
     pub(crate) fn with_apply_times(self, times: ApplyTimes) -> Self {
@@ -217,6 +227,10 @@ impl Proposer {
             if large.is_none() {
                 return self.failed(ProposeError::Overloaded);
             }
+        }
+        if weight.rows > LIGHT_ROWS_MAX {
+            let pause = (self.store_pause)();
+            self.flow.lock().heavy.store_pause = pause;
         }
         let (answer, outcome) = oneshot::channel();
         let stage = Arc::new(AtomicU8::new(QUEUED));

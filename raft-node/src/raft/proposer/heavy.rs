@@ -63,6 +63,9 @@ pub(super) struct Heavy<T> {
     /// The rows that fit into [`SHORT_ENTRY`], judged by the last entry.
     short_rows: u32,
     next_sweep: Instant,
+    /// The pause that the store asks for after a full entry. Unlike a rest, it also applies while nobody else writes.
+    pub(super) store_pause: Duration,
+    paused_until: Instant,
 }
 
 struct Line<T> {
@@ -94,6 +97,8 @@ impl<T> Heavy<T> {
             rests_until: now,
             short_rows: SHORT_ROWS_MIN,
             next_sweep: now,
+            store_pause: Duration::ZERO,
+            paused_until: now,
         }
     }
 
@@ -182,7 +187,7 @@ impl<T> Heavy<T> {
                 }
             }
         }
-        Some(earliest)
+        Some(earliest.max(self.paused_until))
     }
 
     /// Takes the commands of one entry, and adds those that have waited too long to `refused`. No command passes the
@@ -225,6 +230,9 @@ impl<T> Heavy<T> {
             return None;
         }
         self.entries_in_flight += 1;
+        if !self.store_pause.is_zero() {
+            self.paused_until = now + (self.store_pause * shares.rows / ENTRY_ROWS_MAX).min(REST_MAX);
+        }
         // Between distant voters, the next entry starts before the time of this one is known.
         self.rests_until = now + SHORT_ENTRY * 2 * shares.rows / self.short_rows;
         Some((commands, shares))

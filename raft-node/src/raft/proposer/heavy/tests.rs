@@ -81,3 +81,16 @@ fn only_the_user_who_fills_the_queue_is_refused() {
     assert_eq!(heavy.pop(None, now + MS * 60_001, &mut refused).unwrap().0, [61]);
     assert_eq!((refused.len(), heavy.len(), heavy.bytes), (59, 0, 0));
 }
+
+#[test]
+fn a_lone_user_pauses_while_the_store_is_behind() {
+    let now = Instant::now();
+    let mut heavy = Heavy::new(now);
+    for number in 0..2 {
+        heavy.push(ANN, job(number, 2 * ENTRY_ROWS_MAX, 1, now), true);
+    }
+    heavy.store_pause = MS * 100;
+    let (_, shares) = heavy.pop(None, now, &mut Vec::new()).unwrap();
+    heavy.on_result(shares, MS, now);
+    assert_eq!(heavy.ready_at(2, now), Some(now + MS * 200));
+}
