@@ -11,6 +11,7 @@ use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 use crate::events::{ClientEvent, Ignored, content_of, members_of_senders};
 use crate::filter::{self, EventFilter};
+use crate::size::events_in_page;
 use crate::tokens::{PageToken, SyncToken};
 
 const EVENTS_DEFAULT: usize = 10;
@@ -71,7 +72,10 @@ pub(super) async fn messages(call: &Call<'_>) -> Reply {
     let read = call.read(true, |state| {
         let (room, ignored) = (state.room(room)?, Ignored::read(state)?);
         let is_wanted = |event: &Event| filter.wants(event) && !ignored.hides(event);
-        let EventPage { events, next, .. } = room.events(range.clone(), backwards, limit, &is_wanted)?;
+        let EventPage { mut events, next, .. } = room.events(range.clone(), backwards, limit, &is_wanted)?;
+        let count = events_in_page(events.iter().map(|it| it.dialect.map_or(0, |_| it.content.len())));
+        let next = next.filter(|_| count == events.len());
+        events.truncate(count);
         // Clients expect an end with every event, and stop at an empty page.
         let last = events
             .last()

@@ -16,7 +16,10 @@ pub(super) fn write<'a>(events: impl IntoIterator<Item = Event<'a>>) -> Option<S
         match event {
             Event::Start(tag) => {
                 let (start, end) = tags_of(&tag, &ends);
-                html.push_str(&start);
+                match end.strip_prefix("</") {
+                    Some(name) if start.is_empty() => html.extend(["<", name]),
+                    _ => html.push_str(&start),
+                }
                 ends.push(end);
                 if let (Tag::Image { dest_url, .. }, Some(Event::End(_))) = (&tag, events.peek()) {
                     html.push_str(&escape(dest_url));
@@ -31,7 +34,7 @@ pub(super) fn write<'a>(events: impl IntoIterator<Item = Event<'a>>) -> Option<S
                 html.truncate(html.strip_suffix(last_break).map_or(html.len(), str::len));
                 html.push_str(ends.pop()?);
             }
-            Event::Text(text) if ends.last() == Some(&END_OF_CODE) => html.push_str(&escape(&text)),
+            Event::Text(text) if ends.last() == Some(&END_OF_CODE) => push_escaped(&mut html, &text, "\n"),
             // A table cell has no other way to break a line.
             Event::InlineHtml(tag)
                 if ["<br>", "<br/>", "<br />"]
@@ -40,8 +43,12 @@ pub(super) fn write<'a>(events: impl IntoIterator<Item = Event<'a>>) -> Option<S
             {
                 html.push_str("<br>");
             }
-            Event::Text(text) | Event::Html(text) | Event::InlineHtml(text) => push_lines(&mut html, &text),
-            Event::Code(text) => html.extend(["<code>", escape(&text).as_str(), "</code>"]),
+            Event::Text(text) | Event::Html(text) | Event::InlineHtml(text) => push_escaped(&mut html, &text, "<br>"),
+            Event::Code(text) => {
+                html.push_str("<code>");
+                push_escaped(&mut html, &text, "\n");
+                html.push_str("</code>");
+            }
             Event::SoftBreak | Event::HardBreak => html.push_str("<br>"),
             Event::Rule => html.push_str("<hr>"),
             Event::TaskListMarker(is_done) => html.push_str(if is_done { "☑ " } else { "☐ " }),
@@ -53,10 +60,16 @@ pub(super) fn write<'a>(events: impl IntoIterator<Item = Event<'a>>) -> Option<S
     }
     // Clients put a margin around a paragraph, so a single one loses its tags.
     let inner = html.strip_prefix("<p>").and_then(|rest| rest.strip_suffix("</p>"));
-    Some(inner.filter(|it| !it.contains("<p>")).unwrap_or(&html).to_owned())
+    Some(
+        inner
+            .filter(|it| !it.contains("<p>"))
+            .map(str::to_owned)
+            .unwrap_or(html),
+    )
 }
 
-/// Returns the start and the end of an element. `ends` has those of the elements around it.
+/// Returns the start and the end of an element. `ends` has those of the elements around it. The start is empty if it
+/// is the end without the slash.
 fn tags_of(tag: &Tag<'_>, ends: &[&str]) -> (String, &'static str) {
     const END_OF_HEAD: &str = "</tr></thead><tbody>";
     let end = match tag {
@@ -99,7 +112,7 @@ fn tags_of(tag: &Tag<'_>, ends: &[&str]) -> (String, &'static str) {
         Tag::Strikethrough => "</del>",
         _ => "",
     };
-    (end.replace('/', ""), end)
+    (String::new(), end)
 }
 
 pub(super) fn is_language(name: &str) -> bool {
@@ -109,17 +122,22 @@ pub(super) fn is_language(name: &str) -> bool {
 /// Escapes a text, and keeps its line breaks.
 pub(super) fn lines(text: &str) -> String {
     let mut html = String::with_capacity(text.len());
-    push_lines(&mut html, text);
+    push_escaped(&mut html, text, "<br>");
     html
 }
 
-fn push_lines(html: &mut String, text: &str) {
-    for (index, line) in text.split('\n').enumerate() {
-        if index > 0 {
-            html.push_str("<br>");
+/// Copies the text in runs, because the library escapes byte by byte.
+fn push_escaped(html: &mut String, mut text: &str, line_break: &str) {
+    let is_special = |byte: u8| matches!(byte, b'\n' | b'&' | b'<' | b'>' | b'"');
+    while let Some(at) = text.bytes().position(is_special) {
+        html.push_str(&text[..at]);
+        match &text[at..=at] {
+            "\n" => html.push_str(line_break),
+            sign => maud::Render::render_to(sign, html),
         }
-        maud::Render::render_to(line, html);
+        text = &text[at + 1..];
     }
+    html.push_str(text);
 }
 
 fn escape(text: &str) -> String {

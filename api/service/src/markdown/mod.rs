@@ -53,21 +53,23 @@ pub fn to_html(text: &str, is_typed: bool) -> Option<String> {
 }
 
 fn convert(text: &str, is_typed: bool) -> Option<String> {
-    let text = text.replace("\r\n", "\n").replace('\r', "\n");
+    if text.contains('\r') {
+        return convert(&text.replace("\r\n", "\n").replace('\r', "\n"), is_typed);
+    }
     let cells: usize = text.split("\n\n").map(cells_max_of).sum();
     metered::charge((text.len() + cells.min(CELLS_MAX)) / BYTES_PER_ROW);
-    if cells > CELLS_MAX || TOO_COMPLEX.is_match(&text) {
+    if cells > CELLS_MAX || TOO_COMPLEX.is_match(text) {
         return None;
     }
-    let search = Search::new(&text);
+    let search = Search::new(text);
     let written = match is_typed {
-        true => html::write(typed::parse(&text, &search)).filter(|_| !search.is_exhausted()),
+        true => html::write(typed::parse(text, &search)).filter(|_| !search.is_exhausted()),
         false => {
-            let masked = github::mask(&text, &search)?;
+            let masked = github::mask(text, &search)?;
             html::write(github::parse(&masked))
         }
     };
-    written.filter(|html| !html.is_empty() && *html != html::lines(&text))
+    written.filter(|html| !html.is_empty() && (html.contains("</") || *html != html::lines(text)))
 }
 
 fn cells_max_of(block: &str) -> usize {
