@@ -223,6 +223,7 @@ impl RoomReader<'_> {
         for last in room.state(scope, span.end)? {
             match in_timeline.contains(&last.id.point) {
                 false => add(last),
+                true if !last.replaces_state() => {}
                 true => {
                     let earlier =
                         room.state_event(&last.kind, last.state_key.as_deref().unwrap_or_default(), span.start)?;

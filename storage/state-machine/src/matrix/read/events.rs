@@ -1,5 +1,6 @@
 //! Reads a room's timeline, by merging its messages with its other events.
 
+use std::cell::Cell;
 use std::ops::Range;
 
 use super::{RoomView, Snapshot};
@@ -131,10 +132,19 @@ impl RoomView<'_> {
         let Some(last) = self.history.points(range.clone()).next_back() else {
             return Ok(EventPage::default());
         };
-        let mut page = self.events(last.clone(), true, limit, is_wanted)?;
+        let is_whole = Cell::new(last.end >= self.visible.end);
+        let keeps = |event: &Event| {
+            let is_kept = is_wanted(event);
+            is_whole.set(is_whole.get() && is_kept);
+            is_kept
+        };
+        let mut page = self.events(last.clone(), true, limit, &keeps)?;
+        let whole_from = is_whole.get().then_some(page.next.unwrap_or(last.start));
         let has_earlier = range.start.max(self.visible.start) < last.start;
         page.next = page.next.or(has_earlier.then_some(last.start));
-        if page.next.is_none() && page.events.len() <= KEPT_MESSAGES_MAX && self.has_only_messages_from(range.start) {
+        let has_only_messages = page.next.is_none() && self.has_only_messages_from(range.start);
+        if page.events.len() <= KEPT_MESSAGES_MAX && (whole_from.is_some() || has_only_messages) {
+            self.latest_from.set(whole_from);
             self.latest.set(page.events.clone());
         }
         Ok(page)
@@ -152,6 +162,9 @@ impl RoomView<'_> {
     pub fn take_latest_from(&self, from: Point) -> Result<Option<EventPage>, Fatal> {
         let mut events = self.latest.take();
         events.retain(|event| event.id.point >= from);
+        if self.latest_from.take().is_some_and(|start| start <= from) {
+            return Ok(Some(EventPage { events, next: None }));
+        }
         let mut pairs = events.iter().zip((0..=self.tail.last_seq.0).rev());
         let is_whole = !events.is_empty()
             && self.has_only_messages_from(from)

@@ -27,6 +27,12 @@ impl Event {
         }
     }
 
+    /// Returns whether there was an earlier state event of the same type and key.
+    #[doc(hidden)]
+    pub fn replaces_state(&self) -> bool {
+        self.previous.is_some()
+    }
+
     fn has_relation(&self, rel_type: &str) -> bool {
         parse(&self.content)["m.relates_to"]["rel_type"] == rel_type
     }

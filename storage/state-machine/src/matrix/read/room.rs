@@ -47,8 +47,10 @@ pub struct RoomView<'a> {
     pub(super) checked_replies: Cell<usize>,
     /// Whether each list of referrers has entries, once that has been read.
     pub(super) has_referrers: [Cell<Option<bool>>; List::Others as usize + 1],
-    /// The few new messages that a sync has just read, the newest first. Its count needs them again.
+    /// The few new events that a sync has just read, the newest first. Its count needs them again.
     pub(super) latest: Cell<Vec<Event>>,
+    /// The point from which `latest` is known to lack no event.
+    pub(super) latest_from: Cell<Option<Point>>,
     /// How far the caller has read the events outside threads, once that is known.
     pub(super) main_read: Cell<Option<Point>>,
 }
@@ -232,6 +234,7 @@ impl<'a> RoomView<'a> {
             checked_replies: Cell::default(),
             has_referrers: Default::default(),
             latest: Cell::default(),
+            latest_from: Cell::default(),
             main_read: Cell::default(),
         })
     }
