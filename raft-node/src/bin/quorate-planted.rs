@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use quorate_state_machine::planted::{Bug, Check, plant, plant_panics};
 
-/// The environment variable that selects the bug.
+/// The environment variable that selects the bug. Without it, the program behaves as `quorate` does.
 const VARIABLE: &str = "QUORATE_PLANTED_BUG";
 /// The name that plants no bug. It shows that a test fails only because of the bug.
 const NONE: &str = "none";
@@ -16,7 +16,12 @@ const NONE: &str = "none";
 const USAGE: u8 = 2;
 
 fn main() -> ExitCode {
-    let name = std::env::var(VARIABLE).unwrap_or_default();
+    let Ok(name) = std::env::var(VARIABLE) else {
+        if let Some(commit) = quorate_commit::commit!() {
+            raft_node::this_build::set_commit(commit);
+        }
+        return cli::run();
+    };
     if let Some(bug) = Bug::named(&name) {
         plant(bug);
     } else if let Some((_, check)) = Check::BUGS.into_iter().find(|(bug, _)| *bug == name) {
