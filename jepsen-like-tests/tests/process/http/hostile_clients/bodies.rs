@@ -71,7 +71,14 @@ async fn the_worst_bodies_cost_no_election_and_little_memory() {
         false => (&long_timeouts[..], Duration::ZERO),
     };
     let calls = worst_calls();
-    let cluster = Cluster::options().serve_args(flags).start().await.unwrap();
+    // The default follows the machine's memory, and can alone exceed the bound.
+    let cache = ["--block-cache-bytes", "50331648"];
+    let cluster = Cluster::options()
+        .serve_args(flags)
+        .serve_args(&cache)
+        .start()
+        .await
+        .unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     cluster.create_room(1, "flood").await.unwrap();
     let leader = cluster.leader().await.unwrap();
