@@ -2,7 +2,6 @@
 
 mod confirmation;
 pub(crate) mod contact;
-#[doc(hidden)]
 pub(crate) mod preference;
 pub(crate) mod preferred;
 
