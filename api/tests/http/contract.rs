@@ -3,6 +3,7 @@
 
 use std::cell::RefCell;
 use std::path::Path;
+use std::sync::OnceLock;
 
 use boon::{Compiler, Draft, Schemas};
 use http::HeaderMap;
@@ -69,7 +70,9 @@ async fn served_document() -> Vec<u8> {
     let router = router(MemoryReplica::new(), ApiConfig::default());
     let asked = request("GET", "/openapi.json", &[], axum::body::Body::empty());
     let body = router.oneshot(asked).await.unwrap().into_body();
-    let document = body.collect().await.unwrap().to_bytes();
+    let indented = body.collect().await.unwrap().to_bytes();
+    // Every test parses the copy, and much of the served document is indentation.
+    let document = serde_json::from_slice::<Value>(&indented).unwrap().to_string();
     let partial = NamedTempFile::new_in(executable.parent().unwrap()).unwrap();
     std::fs::write(&partial, &document).unwrap();
     partial.persist(copy).unwrap();
@@ -109,20 +112,28 @@ fn schema_pointers(document: &Value) -> Vec<String> {
 /// Returns the route that matches the path. A parameter matches any segment, and the route with the fewest parameters
 /// wins.
 pub(crate) fn route_of<'a>(document: &'a Value, path: &str) -> Option<(&'a str, &'a Value)> {
-    let segments: Vec<&str> = path.split('?').next().unwrap().split('/').collect();
+    /// The segments of a route. A parameter is `None`.
+    type Segments = Vec<Option<String>>;
+    static ROUTES: OnceLock<Vec<(String, Segments)>> = OnceLock::new();
     let paths = document["paths"].as_object().unwrap();
-    let fits = |pattern: &str| {
-        let mut segments = segments.iter();
-        let fits = |part: &str| {
-            segments
-                .next()
-                .is_some_and(|segment| part == *segment || part.starts_with('{'))
-        };
-        pattern.split('/').all(fits) && segments.next().is_none()
-    };
-    let mut fitting: Vec<_> = paths.iter().filter(|(pattern, _)| fits(pattern)).collect();
-    fitting.sort_by_key(|(pattern, _)| pattern.matches('{').count());
-    fitting.first().map(|(pattern, item)| (pattern.as_str(), *item))
+    let routes = ROUTES.get_or_init(|| {
+        let literal = |part: &str| (!part.starts_with('{')).then(|| part.to_owned());
+        let mut routes: Vec<(String, Segments)> = paths
+            .keys()
+            .map(|pattern| (pattern.clone(), pattern.split('/').map(literal).collect()))
+            .collect();
+        routes.sort_by_cached_key(|(pattern, _)| pattern.matches('{').count());
+        routes
+    });
+    let segments: Vec<&str> = path.split('?').next().unwrap().split('/').collect();
+    let (pattern, _) = routes.iter().find(|(_, parts)| {
+        parts.len() == segments.len()
+            && parts
+                .iter()
+                .zip(&segments)
+                .all(|(part, segment)| part.as_deref().is_none_or(|part| part == *segment))
+    })?;
+    Some((pattern.as_str(), &paths[pattern.as_str()]))
 }
 
 /// Panics if the document does not allow this response.

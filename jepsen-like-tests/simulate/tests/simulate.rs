@@ -13,6 +13,8 @@ fn the_first_seeds_find_nothing() {
         seconds: 10,
         nodes: None,
     };
+    let is_meaningful =
+        |sum: &Counts, seeds: u64| sum.operations > 200 * seeds && sum.elections > 2 * seeds && sum.failovers > 0;
     let mut sum = Counts::default();
     for seed in 1..=seeds {
         let Outcome { counts, violation, .. } = run(seed, settings);
@@ -23,10 +25,14 @@ fn the_first_seeds_find_nothing() {
             );
         }
         sum.add(&counts);
+        // A seed takes up to a minute in the quick build.
+        if !is_long_run() && is_meaningful(&sum, seed) {
+            return;
+        }
     }
     println!("{sum}");
     assert!(
-        sum.operations > 200 * seeds && sum.elections > 2 * seeds && sum.failovers > 0,
+        is_meaningful(&sum, seeds),
         "too few operations, elections or failovers for a meaningful test"
     );
 }

@@ -228,6 +228,11 @@ pub(super) fn parse(text: &'static str, with_code: bool, world: &Fixture) -> Vec
 
 /// Expands the placeholders for values that are too long to write out, or are known only at run time.
 fn filled(text: &str, world: &Fixture) -> String {
+    // Placeholders are in capitals, and most texts have none.
+    if !text.bytes().any(|byte| byte.is_ascii_uppercase()) {
+        return text.to_owned();
+    }
+    let has_secret = text.contains("JWT") || text.contains("APPLEKEY");
     let mut text = text
         .replace("TOKEN", &world.held_token.to_string())
         .replace("SESSION", &world.session_number.to_string())
@@ -251,6 +256,9 @@ fn filled(text: &str, world: &Fixture) -> String {
         let digits = after.len() - after.trim_start_matches(|c: char| c.is_ascii_digit()).len();
         let (count, after) = after.split_at(digits);
         text = format!("{before}{}{after}", "x".repeat(count.parse().unwrap()));
+    }
+    if !has_secret {
+        return text;
     }
     // Replace these last, because a token or a key may contain the letters of other placeholders.
     text.replace("JWT", &identities::jwt("chief"))
