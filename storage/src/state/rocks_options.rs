@@ -125,12 +125,13 @@ pub(super) fn copy_options() -> Options {
     db
 }
 
-/// The number of levels (RocksDB's default). Level 1 holds 256 MiB and each further level ten times as much, far more
-/// in total than a node's disk.
+/// The number of levels (RocksDB's default). Each holds ten times as much as the one before, and the last has no limit.
 const LEVELS: i32 = 7;
+/// Half of RocksDB's default, because each erasure rewrites this level. Level 0 is also compacted at this size.
+const LEVEL_1_BYTES: u64 = 128 << 20;
 
 /// Leaves levels 0 and 1 uncompressed. Their rows are rewritten several times, and compression takes most of a
-/// compaction's time. These levels hold about 500 MiB, or more while compactions are behind. The other levels are
+/// compaction's time. These levels hold about 250 MiB, or more while compactions are behind. The other levels are
 /// written once or twice.
 fn compression_of_levels() -> [DBCompressionType; LEVELS as usize] {
     const YOUNG: usize = 2;
@@ -149,6 +150,7 @@ fn base_options() -> Options {
     // rewrite and compress all of it until it reaches `max_bytes_for_level_base`. For text that compresses well, that
     // means rewriting up to a gigabyte again and again.
     db.set_level_compaction_dynamic_level_bytes(false);
+    db.set_max_bytes_for_level_base(LEVEL_1_BYTES);
     db.set_compression_per_level(&compression_of_levels());
     // Use zstd level 1. The default, 3, is much slower and saves few bytes. The other numbers are RocksDB's defaults.
     db.set_compression_options(-14, 1, 0, 0);

@@ -150,11 +150,18 @@ impl Erasure<'_> {
                 }
             }
         })?;
-        let left: BTreeSet<u64> = selective::list(db)?.iter().map(|table| table.number).collect();
+        self.count_rewritten(&before)?;
+        Ok(result)
+    }
+
+    /// Counts the tables of `before` that are gone.
+    fn count_rewritten(&self, before: &[selective::Table]) -> io::Result<()> {
+        let tables = selective::list(&self.current.db)?;
+        let left: BTreeSet<u64> = tables.iter().map(|table| table.number).collect();
         let gone = before.iter().filter(|table| !left.contains(&table.number));
         let bytes: u64 = gone.map(|table| table.bytes).sum();
         self.rewritten_bytes.set(self.rewritten_bytes.get() + bytes);
-        Ok(result)
+        Ok(())
     }
 
     /// Waits until the current MANIFEST, the obsolete tables and the states that snapshots have replaced are deleted.

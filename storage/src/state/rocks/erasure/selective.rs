@@ -20,11 +20,14 @@ use crate::small_file;
 use crate::state::StateStore;
 use crate::state::rocks::RemoveOnDrop;
 use crate::state::rocks_options::{BLOCK_BYTES, TABLES_MAX, copy_options};
+use crate::state::throttle::COMPACT_FROM;
 
 /// A level takes about ten rounds. After this many, the erasure rewrites everything.
 const ROUNDS_MAX: usize = 64;
 /// How long a round waits for RocksDB's own compactions, if one of them was in its way.
 const CONFLICT_WAIT_MAX: Duration = Duration::from_secs(5);
+/// How long RocksDB has to empty level 0. After that, the erasure merges what is left there.
+const LEVEL_0_WAIT_MAX: Duration = Duration::from_secs(60);
 /// The number of pieces that a table is cut into.
 const PIECES: u64 = 4;
 /// RocksDB cuts only between blocks. So the pieces of a table of a few blocks get blocks of this size.
@@ -83,9 +86,18 @@ impl Erasure<'_> {
     }
 
     /// Afterwards, level 0 has only writes that are newer than the erasure.
-    fn empty_level_0(&self, table_bytes: u64) -> io::Result<()> {
+    pub(super) fn empty_level_0(&self, table_bytes: u64) -> io::Result<()> {
+        let (db, before) = (&self.current.db, list(&self.current.db)?);
+        // Only RocksDB's own compactions end a table where it would span lower ones. A table with the newest messages of
+        // two rooms spans the history of the second, which is then rewritten when level 1 overflows.
+        if before.iter().any(|table| table.level > 1) {
+            let waited = compact_level_0_from(db, 1).and_then(|()| self.wait_for_level_0());
+            let restored = compact_level_0_from(db, COMPACT_FROM);
+            waited.and(restored)?;
+            self.count_rewritten(&before)?;
+        }
         for _ in 0..ROUNDS_MAX {
-            let young = list(&self.current.db)?.into_iter().filter(|table| table.level == 0);
+            let young = list(db)?.into_iter().filter(|table| table.level == 0);
             let merge = Compaction {
                 tables: young.map(|table| table.number).collect(),
                 level: 1,
@@ -97,6 +109,15 @@ impl Erasure<'_> {
             }
         }
         Err(io::Error::other("other compactions keep level 0 busy"))
+    }
+
+    fn wait_for_level_0(&self) -> io::Result<()> {
+        let (db, until) = (&self.current.db, Instant::now() + LEVEL_0_WAIT_MAX);
+        let has_tables = || matches!(db.property_int_value("rocksdb.num-files-at-level0"), Ok(Some(1..)));
+        while has_tables() && Instant::now() < until {
+            self.pause(POLL_INTERVAL)?;
+        }
+        Ok(())
     }
 
     /// Returns the tables from level 1 on, and adds each new one to `clean` or `findings`.
@@ -266,6 +287,12 @@ fn cut(table: &Table, properties: Properties) -> Compaction {
         table_bytes: bytes / PIECES,
         has_fine_blocks,
     }
+}
+
+fn compact_level_0_from(db: &DB, tables: u64) -> io::Result<()> {
+    let tables = tables.to_string();
+    let options = [("level0_file_num_compaction_trigger", tables.as_str())];
+    db.set_options(&options).map_err(io::Error::other)
 }
 
 /// RocksDB starts no compaction of its own while the size is unusual, because small blocks do not compress.

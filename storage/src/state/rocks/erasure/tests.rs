@@ -7,6 +7,7 @@ use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::state::StateOptions;
+use crate::state::rocks_options::copy_options;
 use crate::state::tests::{applied, no_failure, put};
 use crate::tests::files_with;
 
@@ -218,6 +219,154 @@ fn an_old_value_goes_although_it_is_in_the_next_table_of_the_same_level() {
 
     erase_selectively(&state, dir.path());
     assert_eq!(marks_in(dir.path()), BTreeSet::from([2]));
+}
+
+fn row_key(number: u32) -> String {
+    format!("row {number:03}")
+}
+
+fn marked(mark: u32) -> String {
+    format!("<mark {mark}>{:1000}", "")
+}
+
+/// Opens a state with 150 rows on level 3. Also returns the path below `dir` of the table with the last row.
+fn open_with_history(dir: &Path) -> (RocksState, PathBuf) {
+    let state = open_uncompressed(dir);
+    let rows = (0..150).map(|number| put(&row_key(number), &marked(number)));
+    state.write(rows.collect(), &applied(1)).unwrap();
+    sink(&state, 3);
+    let last = PathBuf::from(files_with(dir, "<mark 149>").into_iter().max().unwrap());
+    (state, last.strip_prefix(dir).unwrap().to_owned())
+}
+
+#[test]
+fn new_rows_at_both_ends_of_the_history_get_separate_tables() {
+    let dir = tempfile::tempdir().unwrap();
+    let (state, _) = open_with_history(dir.path());
+    for key in ["row 000 new", "row 148 new"] {
+        state.write(vec![put(key, "")], &applied(2)).unwrap();
+        state.sync().unwrap();
+    }
+    let current = state.current();
+    current.set_table_bytes(TABLE_BYTES).unwrap();
+    let erasure = Erasure {
+        state: &state,
+        current: &current,
+        is_exiting: &|| false,
+        rewritten_bytes: Cell::new(0),
+    };
+    erasure.empty_level_0(TABLE_BYTES).unwrap();
+    let tables = selective::list(&current.db).unwrap();
+    assert_eq!([tables[0].level, tables[1].level], [1, 1]);
+    assert!(erasure.rewritten_bytes.get() > 0);
+
+    let copy = dir.path().join("copy");
+    state.checkpoint(&copy).unwrap();
+    assert_eq!(files_with(&copy, "level0_file_num_compaction_trigger=1\n"), [""; 0]);
+}
+
+type Files = BTreeMap<PathBuf, Vec<u8>>;
+
+fn read_files(dir: &Path) -> io::Result<Files> {
+    let mut files = Files::new();
+    for path in paths_in(dir)? {
+        if path.is_dir() {
+            files.extend(read_files(&path)?);
+        } else {
+            let bytes = std::fs::read(&path)?;
+            files.insert(path, bytes);
+        }
+    }
+    Ok(files)
+}
+
+/// Returns what `kill -9` would leave in `dir`. RocksDB's threads go on, so two readings must agree.
+fn files_after_a_crash(dir: &Path) -> Files {
+    loop {
+        if let (Ok(first), Ok(second)) = (read_files(dir), read_files(dir))
+            && first == second
+        {
+            return first;
+        }
+    }
+}
+
+#[test]
+fn after_a_crash_in_the_middle_no_row_is_lost_and_the_next_erasure_finishes() {
+    let dir = tempfile::tempdir().unwrap();
+    let (state, untouched) = open_with_history(dir.path());
+    let key = row_key(70).into();
+    let changes = vec![put(&row_key(5), "edited"), Change::Delete { key }];
+    state.write(changes, &applied(2)).unwrap();
+    state.sync().unwrap();
+    let (hash, crashes) = (state.state_hash().unwrap(), RefCell::new(Vec::<Files>::new()));
+    let record = || {
+        crashes.borrow_mut().push(files_after_a_crash(dir.path()));
+        false
+    };
+    let scratch = dir.path().join("scratch");
+    state.erase_into(TABLE_BYTES, Some(&scratch), &record).unwrap();
+
+    let mut crashes = crashes.into_inner();
+    crashes.dedup();
+    if std::env::var_os("QUORATE_TEST_LONG").is_none() {
+        // The first of these leaves a checkpoint with the old rows. The second is during the removal of old files.
+        let has_checkpoint = |files: &Files| files.keys().any(|path| path.starts_with(&scratch));
+        let early = crashes.iter().position(has_checkpoint).unwrap();
+        crashes = vec![crashes[early].clone(), crashes.pop().unwrap()];
+    }
+    let kept: BTreeSet<u32> = (0..150).filter(|number| ![5, 70].contains(number)).collect();
+    for files in crashes {
+        let copy = tempfile::tempdir().unwrap();
+        for (path, bytes) in files {
+            let path = copy.path().join(path.strip_prefix(dir.path()).unwrap());
+            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+            std::fs::write(path, bytes).unwrap();
+        }
+        let state = open_uncompressed(copy.path());
+        erase_selectively(&state, copy.path());
+        assert_eq!(marks_in(copy.path()), kept);
+        assert_eq!(state.state_hash().unwrap(), hash);
+        assert!(copy.path().join(&untouched).exists());
+    }
+}
+
+/// Release 1623fa55 has the same RocksDB. It writes tables of 64 MiB, and compacts by ranges.
+#[test]
+fn rows_that_an_older_release_wrote_and_deleted_between_two_erasures_go() {
+    let dir = tempfile::tempdir().unwrap();
+    let (state, untouched) = open_with_history(dir.path());
+    erase_selectively(&state, dir.path());
+    let generation = state.current().removal.dir.clone();
+    drop(state);
+
+    let mut options = copy_options();
+    options.set_target_file_size_base(64 << 20);
+    options.set_compression_per_level(&[rocksdb::DBCompressionType::None]);
+    let older = rocksdb::DB::open(&options, generation).unwrap();
+    let write = |fill: &dyn Fn(&mut WriteBatch)| {
+        let mut batch = WriteBatch::default();
+        fill(&mut batch);
+        older.write_without_wal(batch).unwrap();
+        older.flush().unwrap();
+    };
+    write(&|batch| (0..70).for_each(|number| batch.put(row_key(number), marked(1000 + number))));
+    older.compact_range(Some(row_key(0)), Some(row_key(70)));
+    write(&|batch| {
+        batch.delete_range(row_key(0), row_key(10));
+        batch.delete(row_key(68));
+        batch.put(row_key(69), "edited");
+    });
+    drop(older);
+    assert!(marks_in(dir.path()).is_superset(&BTreeSet::from([1000, 1068, 1069])));
+
+    let state = open_uncompressed(dir.path());
+    let hash = state.state_hash().unwrap();
+    erase_selectively(&state, dir.path());
+    let kept: BTreeSet<u32> = (70..150).chain(1010..1068).collect();
+    assert_eq!(marks_in(dir.path()), kept);
+    assert_eq!(state.state_hash().unwrap(), hash);
+    assert!(dir.path().join(untouched).exists());
 }
 
 #[test]
