@@ -70,6 +70,8 @@ impl Command {
             | Command::EndSession(_)
             | Command::EndOneSession(_) => EVERYDAY,
             Command::SetPassword(_) | Command::ChangePassword(_) | Command::ChangePasswordKeepingDevices(_) => MEDIUM,
+            // Each reads all sessions of the user.
+            Command::AddKey(_) | Command::RevokeKey(_) => MEDIUM,
             Command::AdvanceRedactions(_) | Command::PutAppService(_) | Command::PutBridge(_) => STEP,
             Command::DeleteUser(_) | Command::EraseUser(_) | Command::Undelete(_) => 3 * STEP,
             // Each may end 1,000 invitations.

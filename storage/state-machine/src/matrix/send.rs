@@ -54,8 +54,10 @@ impl SendEvent {
     /// Estimates the rows that the content adds to the cost. Each user whom it names may get a mention or a role.
     pub(crate) fn estimated_rows(&self) -> usize {
         // New levels also change the users whom they no longer name. An edit that mentions the room marks its members.
-        let reaches_members = self.kind == POWER_LEVELS
-            || (self.content.contains("\"m.new_content\"") && self.content.contains("\"room\":true"));
+        let mentions_room =
+            || self.content.contains("\"room\":true") || self.content.to_ascii_lowercase().contains("@room");
+        let reaches_members =
+            self.kind == POWER_LEVELS || (self.content.contains("\"m.new_content\"") && mentions_room());
         // Four tags of HTML take about as long to sanitise as a row takes to write.
         let text_rows = self.content.len() / 256 + self.content.matches('<').count() / 4;
         3000 * usize::from(reaches_members) + text_rows + 8 * self.content.matches("\"@").count()

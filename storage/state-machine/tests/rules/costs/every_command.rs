@@ -7,10 +7,10 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use quorate_state_machine::engine::keys::Key;
-use quorate_state_machine::matrix::PutAccountData;
+use quorate_state_machine::matrix::{PutAccountData, SendEvent};
 use quorate_state_machine::{
-    Caller, Command, CreateRoom, EntryMeta, Envelope, Invite, ListUsers, OpenSession, Overlay, PutMember, RoomKind,
-    TokenHash, VERSION_MAX, apply,
+    Caller, Command, CreateRoom, EntryMeta, Envelope, Invite, ListUsers, OpenSession, Overlay, PutMember, RoomId,
+    RoomKind, TokenHash, VERSION_MAX, apply,
 };
 
 use super::Counting;
@@ -33,10 +33,13 @@ const GROWING: &[&str] = &[
     "DeleteRoom Undelete",
     // With the store.
     "RaiseVersion EnableMatrix ContinueCleanup PrepareDiskErasure TrimRoom AdvanceRedactions SuspendUser TakeDeliveries",
+    // With the timers.
+    "Tick",
 ];
 
 /// The further commands that grow with invitations, sessions or hooks.
-const GROWING_WITH_EXTRAS: &[&str] = &["BlockUser PutAccountData PutHook ChangePasswordKeepingDevices"];
+const GROWING_WITH_EXTRAS: &[&str] =
+    &["BlockUser PutAccountData PutHook ChangePasswordKeepingDevices AddKey RevokeKey MarkImported"];
 /// The estimate of an everyday command is for its usual case. If it may grow, it is held against this one.
 const GROWING_COST_MIN: usize = 200;
 
@@ -69,24 +72,32 @@ fn commands_that_only_a_limit_bounds_are_heavy() {
         .cost()
     };
     assert!(cost("m.ignored_user_list") >= 1000 && cost("m.direct") < 100);
+    let edit = serde_json::json!({ "m.new_content": { "body": "look, @Room" } });
+    assert!(Command::from(SendEvent::new(RoomId(1), "m.room.message", &edit)).cost() >= 1000);
 }
 
 #[test]
 fn no_command_outgrows_its_cost() {
     let is_long = std::env::var_os("QUORATE_TEST_LONG").is_some();
-    check(if is_long { [70, 140] } else { [1, 6] }, more_chat, GROWING);
+    check(if is_long { [70, 140] } else { [1, 6] }, more_chat, GROWING, &[]);
     if is_long {
         // Fewer than eight invitations are counted by reading them.
-        check([10, 20], more_extras, &[GROWING, GROWING_WITH_EXTRAS].concat());
+        // The states before `RaiseVersion` refuse most of the extras.
+        check(
+            [10, 20],
+            more_extras,
+            &[GROWING, GROWING_WITH_EXTRAS].concat(),
+            &["RaiseVersion"],
+        );
     }
 }
 
-fn check(sizes: [usize; 2], grow: Grow, growing: &[&str]) {
+fn check(sizes: [usize; 2], grow: Grow, growing: &[&str], skipped: &[&str]) {
     let (chapters, mut offenders) = (chapters(VERSION_MAX), Vec::new());
     let mut starts = find_starts(&chapters);
     let bus = (0..sizes[1]).map(|n| [format!("put-record c more{n} 1"), format!("lock more{n} a")]);
     let bus: Vec<[Envelope; 2]> = bus.map(|lines| lines.map(|line| envelope(&line))).collect();
-    for &name in Command::NAMES {
+    for &name in Command::NAMES.iter().filter(|name| !skipped.contains(name)) {
         // Take the heaviest example that still succeeds in the larger states.
         let mut examples = starts.remove(name).unwrap_or_default();
         examples.sort_by_cached_key(|it| Reverse(rows(&it.world, it.chapter[it.at].0, &it.chapter[it.at].1)));
