@@ -147,6 +147,7 @@ fn run_indexer(
             since: current_at,
             max: options.behind_max.saturating_mul(OVERDUE_FACTOR),
             sleep,
+            is_small_step: steps && stretch == 1,
         }));
         let is_throttled = shared.throttle.applies();
         let (began, mut commits) = (Instant::now(), false);

@@ -181,7 +181,7 @@ fn write_words(
     // list in advance. `ranking` does not use those scores.
     let mut field = lists.new_field(WORDS, u64::from(total - ends[GAP as usize]), None)?;
     let mut distances = Vec::new();
-    for (word, number) in vocabulary.into_sorted() {
+    for (word, number) in vocabulary.into_sorted(throttle) {
         let found = &places[ends[number as usize - 1] as usize..ends[number as usize] as usize];
         field.new_term(&word, 0, true)?;
         let (mut current, mut previous) = (locate(&found[0]).0, 0);

@@ -11,6 +11,8 @@ use std::time::{Duration, Instant};
 /// A throttled thread works for this long between two sleeps.
 const WORK: Duration = Duration::from_millis(1);
 const SLEEP_MAX: Duration = Duration::from_millis(7);
+/// So many comparisons of a sort take much less than [`WORK`], and much more than reading the clock.
+const TICKS_PER_PAUSE: usize = 2048;
 /// An index that is this many times further behind than its options allow is no longer throttled, because it must not
 /// fall behind the journal.
 pub(crate) const OVERDUE_FACTOR: u32 = 3;
@@ -26,6 +28,19 @@ pub(crate) struct Period {
     pub(crate) since: Instant,
     pub(crate) max: Duration,
     pub(crate) sleep: Duration,
+    /// Whether a step is running that would end long before the next one is due.
+    pub(crate) is_small_step: bool,
+}
+
+impl Period {
+    /// A small step sleeps twice as long until the next step is almost due. So it takes a small share of a core for
+    /// most of the time, and no larger one in which requests would pile up.
+    fn sleep_after(&self, elapsed: Duration) -> Duration {
+        match self.is_small_step && elapsed < self.max / 5 * 3 {
+            true => self.sleep * 2,
+            false => self.sleep,
+        }
+    }
 }
 
 /// Returns the length of a sleep. It shrinks as the backlog grows beyond `allowed`, so the index settles at the pace of
@@ -77,15 +92,56 @@ impl Throttle {
         if let Some(period) = self.current() {
             #[cfg(test)]
             self.sleeps.fetch_add(1, Ordering::Relaxed);
-            std::thread::sleep(period.sleep);
+            std::thread::sleep(period.sleep_after(period.since.elapsed()));
         }
         WORKING_SINCE.set(Instant::now());
+    }
+
+    /// Returns a form of [`Self::pause`] that is cheap enough for an inner loop.
+    pub(crate) fn ticker(&self) -> impl FnMut() {
+        let mut ticks = 0_usize;
+        move || {
+            ticks += 1;
+            if ticks.is_multiple_of(TICKS_PER_PAUSE) {
+                self.pause();
+            }
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::vocabulary::Vocabulary;
+
+    fn period(max_seconds: u64, is_small_step: bool) -> Period {
+        Period {
+            indexed: 0,
+            since: Instant::now(),
+            max: Duration::from_secs(max_seconds),
+            sleep: WORK,
+            is_small_step,
+        }
+    }
+
+    #[test]
+    fn a_small_step_sleeps_longer_until_the_next_is_almost_due() {
+        let sleeps = |period: Period| [10, 17, 18].map(|seconds| period.sleep_after(Duration::from_secs(seconds)));
+        assert_eq!(sleeps(period(30, true)), [WORK * 2, WORK * 2, WORK]);
+        assert_eq!(sleeps(period(30, false)), [WORK; 3]);
+    }
+
+    #[test]
+    fn sorting_the_words_of_a_segment_pauses() {
+        let (throttle, mut vocabulary) = (Throttle::default(), Vocabulary::default());
+        for word in 0..TICKS_PER_PAUSE / 2 {
+            vocabulary.number(word.to_string().as_bytes());
+        }
+        throttle.set(Some(period(3600, false)));
+        WORKING_SINCE.set(Instant::now().checked_sub(WORK).unwrap());
+        assert!(vocabulary.into_sorted(&throttle).is_sorted());
+        assert!(throttle.sleeps.load(Ordering::Relaxed) > 0);
+    }
 
     #[test]
     fn sleeps_shrink_as_the_backlog_grows() {
@@ -108,6 +164,7 @@ mod tests {
                 since,
                 max,
                 sleep: WORK,
+                is_small_step: false,
             }))
         };
         assert!(!sleeps_after_work());

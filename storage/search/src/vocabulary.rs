@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use foldhash::fast::RandomState;
 use tantivy::tokenizer::{TokenStream, Tokenizer};
 
+use crate::throttle::Throttle;
 use crate::words::{WORD_BYTES_MAX, WordTokenizer};
 
 /// Stands for a position without a word. Words are numbered from 1.
@@ -110,16 +111,21 @@ impl Vocabulary {
     }
 
     /// Returns the words in the order of their bytes, each with its number.
-    pub(crate) fn into_sorted(self) -> impl Iterator<Item = (Box<[u8]>, u32)> {
+    pub(crate) fn into_sorted(self, throttle: &Throttle) -> impl Iterator<Item = (Box<[u8]>, u32)> {
+        let mut tick = throttle.ticker();
         let unpack = |(word, number): (u64, u32)| (Box::<[u8]>::from(until_zero(&word.to_le_bytes())), number);
         // The first 16 bytes decide most comparisons without following a pointer.
         let with_head = |(word, number): (Box<[u8]>, u32)| {
+            tick();
             let (mut head, length) = ([0; 16], word.len().min(16));
             head[..length].copy_from_slice(&word[..length]);
             (u128::from_be_bytes(head), word, number)
         };
         let mut words = Vec::from_iter(self.short.into_iter().map(unpack).chain(self.long).map(with_head));
-        words.sort_unstable();
+        words.sort_unstable_by(|one, other| {
+            tick();
+            one.cmp(other)
+        });
         words.into_iter().map(|(_, word, number)| (word, number))
     }
 }
