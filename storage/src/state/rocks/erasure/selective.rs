@@ -88,7 +88,7 @@ impl Erasure<'_> {
     /// Afterwards, level 0 has only writes that are newer than the erasure.
     pub(super) fn empty_level_0(&self, table_bytes: u64) -> io::Result<()> {
         let (db, before) = (&self.current.db, list(&self.current.db)?);
-        // Only RocksDB's own compactions end a table where it would span lower ones. A table with the newest messages of
+        // Only RocksDB's own compactions end a table where it would span lower ones. A table with new messages of
         // two rooms spans the history of the second, which is then rewritten when level 1 overflows.
         if before.iter().any(|table| table.level > 1) {
             let waited = compact_level_0_from(db, 1).and_then(|()| self.wait_for_level_0());
