@@ -18,10 +18,6 @@ use crate::small_file;
 /// them.
 pub(super) const RANGES_IN_MEMORY_MAX: usize = 500;
 
-/// The length of a key's space, tag and room. A memtable remembers the last insert for each such prefix, so a room's next
-/// message needs no search. Each prefix takes about 270 bytes of the memtable.
-const HINT_PREFIX_BYTES: usize = 13;
-
 /// RocksDB starts a new MANIFEST once the current one has this size and twice its initial size. The limit is low because
 /// an erasure has to reach it: the MANIFEST has the first and last key of each table, also of deleted tables.
 pub(super) const MANIFEST_BYTES: usize = 128 << 10;
@@ -69,8 +65,7 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     // The `rocksdb` crate has no setter for these options, so they are passed as a string.
     let mut db = base_options()
         .get_options_from_string(format!(
-            "memtable_max_range_deletions={RANGES_IN_MEMORY_MAX};max_manifest_space_amp_pct=100;\
-             memtable_insert_with_hint_prefix_extractor=capped:{HINT_PREFIX_BYTES}"
+            "memtable_max_range_deletions={RANGES_IN_MEMORY_MAX};max_manifest_space_amp_pct=100"
         ))
         .expect("RocksDB knows the options");
     db.set_max_manifest_file_size(MANIFEST_BYTES);

@@ -153,7 +153,6 @@ fn paced_compactions_keep_every_row() {
         .collect();
     assert!(options.contains("quorate.pace"), "{options}");
     assert!(options.contains("periodic_compaction_seconds=0"), "{options}");
-    assert!(options.contains("rocksdb.CappedPrefix.13"), "{options}");
 }
 
 /// The code that applies log entries has its own cache and uses `read_once`. Its reads must not evict the cached rows
