@@ -5,6 +5,7 @@ import { existsSync } from "node:fs";
 import { test } from "node:test";
 import { Quorate } from "../../api/web/dist/client.mjs";
 import { until } from "../../api/web/test/browser.js";
+import { LONG } from "../../api/sdk/typescript/test/until.js";
 import { open, run, start } from "./reader.mjs";
 
 const NODES = [7501, 7502, 7503].map((port) => `http://127.0.0.1:${port}`);
@@ -13,7 +14,7 @@ const SHELF = 20;
 /** Orders per round. Two rounds order more than is in stock. */
 const ORDERS = 45;
 
-test("killed order services, a killed bot and a killed leader: each order is applied and answered once", async (t) => {
+test("killed order services, bot and leader: each order is applied and answered once", LONG, async (t) => {
   const page = await open("docs/examples/shop/README.md");
   const shop = start(page.commands());
   t.after(() => shop.interrupt());

@@ -7,7 +7,7 @@ import pytest
 
 from people import APIS, CLIENT, LEVELS, User, ok, relation
 
-from support import URLS, unique
+from support import URLS, long, unique
 
 STEPS = 120
 # The chance that a client syncs after a step, and that it then compares what it has with the other reads.
@@ -151,7 +151,9 @@ def unredacted(natives):
     return [native for native in natives if "redacted_at" not in native]
 
 
-@pytest.mark.parametrize(("seed", "history"), [(1, "shared"), (2, "invited"), (3, "joined")])
+@pytest.mark.parametrize(
+    ("seed", "history"), [pytest.param(1, "shared", marks=long), (2, "invited"), pytest.param(3, "joined", marks=long)]
+)
 def test_the_folded_sync_equals_the_other_reads(seed, history):
     rng = random.Random(seed)
     # Ada owns both rooms and never leaves, so Ada can name every message.

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { LONG } from "../../sdk/typescript/test/until.js";
 import { checkAccessibility, until } from "./browser.js";
 import { PHONE, checkAppearance, useFixture } from "./fixture.js";
 
@@ -125,7 +126,7 @@ test("an admin finds, suspends, promotes and erases people by keyboard, but not 
   await page.getByText("Nothing found.").waitFor();
 });
 
-test("on a phone: a report leads to a removal, a ban and a suspension, and is closed", async (t) => {
+test("on a phone: a report leads to a removal, a ban and a suspension, and is closed", LONG, async (t) => {
   const { root } = fixture.cluster;
   const [eve, bo] = [await fixture.newUser(t, "eve"), await fixture.newUser(t, "bo")];
   const room = await bo.join("market", { create: true });

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { LONG } from "../../sdk/typescript/test/until.js";
 import { until } from "./browser.js";
 import { PHONE, checkAppearance, useFixture } from "./fixture.js";
 import { DIST } from "./page-proxy.js";
@@ -57,7 +58,7 @@ async function upgrade(t) {
   fixture.proxy.dist = pathToFileURL(`${folder}/`);
 }
 
-test("the page loads from its copy while its proxy reports errors or hangs, and caches nothing else", async (t) => {
+test("the page loads from its copy while its proxy fails or hangs, and caches nothing else", LONG, async (t) => {
   const page = await open(t, "ann");
   t.after(() => fixture.proxy.fail(undefined));
   const tools = await page.context().newCDPSession(page);
@@ -133,7 +134,7 @@ test("after an upgrade, an open page still loads its parts and offers the new on
   assert.match(await script(), /app-0/);
 });
 
-test("what two tabs write offline outlasts them and a start without nodes, and is sent once", async (t) => {
+test("what two tabs write offline outlasts them and a start without nodes, and is sent once", LONG, async (t) => {
   const { proxy, cluster } = fixture;
   // The page knows no node but the proxy.
   proxy.at(cluster.urls[0], []);

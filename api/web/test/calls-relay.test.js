@@ -61,7 +61,7 @@ async function call(t, caller, callee) {
   return pages;
 }
 
-test("a call goes through the relay", async (t) => {
+test("a call goes through the relay", LONG, async (t) => {
   await startRelay(t);
   const pages = await call(t, "dee", "eve");
   await mediaFlows(pages, { video: true });

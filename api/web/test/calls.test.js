@@ -133,7 +133,7 @@ test("three people: one joins late, leaves and returns, and nobody else gets in"
   assert.deepEqual(await statsOf(first), []);
 });
 
-test("a call is declined, missed, accepted on one of two devices, moved, and ended by a sign-out", async (t) => {
+test("a call is declined, missed, accepted on one of two devices, moved, and ended by a sign-out", LONG, async (t) => {
   const [fay, gus] = await newUsers(t, "fay", "gus");
   const room = await fay.direct("gus");
   const caller = await fixture.open(t, fay, room);
@@ -206,7 +206,7 @@ test("a call is declined, missed, accepted on one of two devices, moved, and end
   await lastCall(caller, "Ended after");
 });
 
-test("a user is told why a device cannot be used, and nobody rings then", async (t) => {
+test("a user is told why a device cannot be used, and nobody rings then", LONG, async (t) => {
   const [hal] = await newUsers(t, "hal", "ida");
   const room = await hal.direct("ida");
   const insecure = await fixture.open(t, hal, room, { origin: fixture.insecureOrigin });

@@ -118,7 +118,7 @@ test("files by button, paste and drop: the message waits for them, also in anoth
   await page.locator(".qr-files").waitFor({ state: "detached" });
 });
 
-test("a file that cannot be attached shows why, and no attachment is left for the next user", async (t) => {
+test("a file that cannot be attached shows why, and no attachment is left for the next user", LONG, async (t) => {
   const { page, room } = await openOwnRoom(t, "bob");
   await attach(page, fileOf("large.bin", Buffer.alloc(BYTES_MAX + 1)), fileOf("small.txt"));
   await page.getByText("larger than the server permits").waitFor();
@@ -165,7 +165,7 @@ test("a picture reserves its space before loading, is scaled down, and opens at 
   await button(page, /^Download broken.wav/).waitFor();
 });
 
-test("on a phone: a voice message is recorded and played, and a video is played", async (t) => {
+test("on a phone: a voice message is recorded and played, and a video is played", LONG, async (t) => {
   const { page, send } = await openOwnRoom(t, "dora", { ...PHONE, permissions: ["microphone"] });
   await send("film.webm", await paint(page, 160, 120, true));
   await page.evaluate(() => {
@@ -188,7 +188,7 @@ test("on a phone: a voice message is recorded and played, and a video is played"
   }
 });
 
-test("an avatar is uploaded, seen by others at once, and removed", async (t) => {
+test("an avatar is uploaded, seen by others at once, and removed", LONG, async (t) => {
   const { page, room } = await openOwnRoom(t, "eve");
   await room.send("Hello");
   const finn = await fixture.newUser(t, "finn");

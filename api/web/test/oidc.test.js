@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import Provider from "oidc-provider";
-import { IS_LONG } from "../../sdk/typescript/test/until.js";
+import { IS_LONG, LONG } from "../../sdk/typescript/test/until.js";
 import { openPage, startBrowser, until } from "./browser.js";
 import { startCluster } from "./client.js";
 import { checkAppearance } from "./fixture.js";
@@ -211,7 +211,7 @@ test("a code, a state, a nonce and a ticket work once, and only in their own bro
   );
 });
 
-test("signing out at the provider signs out the page of that browser", { skip: !IS_LONG }, async (t) => {
+test("signing out at the provider signs out the page of that browser", LONG, async (t) => {
   const [page, elsewhere] = [await knownAtProvider(t, "dot"), await knownAtProvider(t, "dot")];
   const tab = await page.context().newPage();
   await tab.goto(`${issuer}/session/end`);
@@ -221,7 +221,7 @@ test("signing out at the provider signs out the page of that browser", { skip: !
   await elsewhere.locator(".app").waitFor();
 });
 
-test("a late code is refused", async (t) => {
+test("a late code is refused", LONG, async (t) => {
   const page = await knownAtProvider(t, "cyd");
   codeLifeS = 1;
   const callback = await next(page, await authorization(page));

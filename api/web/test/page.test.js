@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { LONG } from "../../sdk/typescript/test/until.js";
 import { checkAccessibility, openPage, startBrowser, until } from "./browser.js";
 import { Chat, startCluster } from "./client.js";
 import { signIn } from "./fixture.js";
@@ -371,7 +372,7 @@ test("markup stays text, names and links do not deceive, and the next user finds
   assert.deepEqual(page.problems, []);
 });
 
-test("a streaming message in Markdown grows under the page's policy, and can be stopped", async (t) => {
+test("a streaming message in Markdown grows under the page's policy, and can be stopped", LONG, async (t) => {
   const room = await (await newUser(t, "oracle")).create({ room: "temple", kind: "public" });
   const page = await signUp(t, "gwen", 1);
   await page.getByRole("searchbox").fill("temple");

@@ -203,7 +203,7 @@ test("an owner gives roles, removes people, changes the room and deletes it", as
   await his.getByText("There is no room club").waitFor();
 });
 
-test("messages are pinned, quoted, linked and answered with any emoji, and a long text is kept", async (t) => {
+test("messages are pinned, quoted, linked and answered with any emoji, and a long text is kept", LONG, async (t) => {
   const eve = await fixture.newUser(t, "eve");
   const room = await eve.create({ room: "archive", kind: "public" });
   const old = (_, index) => ({ text: `Note ${index + 1}.`, sender: "eve", sent_at: "2020-03-04T12:00:00Z" });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LONG } from "../../sdk/typescript/test/until.js";
 import { until } from "./browser.js";
 import { PHONE, checkAppearance, useFixture } from "./fixture.js";
 
@@ -20,7 +21,7 @@ async function isAt(page, text) {
   await until(() => target.evaluate(isInView), "it is in view");
 }
 
-test("by keyboard: search, jump to an old message and into a thread, and come back", async (t) => {
+test("by keyboard: search, jump to an old message and into a thread, and come back", LONG, async (t) => {
   const ann = await fixture.newUser(t, "ann");
   const room = await ann.create({ room: "tea?", kind: "public", title: "Tea House" });
   const fill = (where, count) => Promise.all(Array.from({ length: count }, (_, index) => where.send(`cup ${index}`)));

@@ -83,7 +83,7 @@ test("a room opens at its first unread message, also if replies follow that mess
   assert.ok(room.unread > 10);
 });
 
-test("a thread opens at its first unread reply, and only the replies in view become read", async (t) => {
+test("a thread opens at its first unread reply, and only the replies in view become read", LONG, async (t) => {
   const { ask, post, open, state, mention, reader } = await newRoom(t, "long");
   const page = await open();
   const panel = panelOf(page);
@@ -187,7 +187,7 @@ test("before the first reply, the page offers both to follow and to unfollow", a
   await until(async () => (await buttons()).join() === "Unfollow", "the state is known");
 });
 
-test("a first message that retention has removed does not look like that of an erased user", async (t) => {
+test("a first message that retention has removed does not look like that of an erased user", LONG, async (t) => {
   const { ask, answer, open, state, writer } = await newRoom(t, "kept");
   const root = await ask("question");
   // Retention removes a batch only as a whole.
@@ -205,7 +205,7 @@ test("a first message that retention has removed does not look like that of an e
   assert.equal(await panelOf(page).locator("blockquote").textContent(), expired);
 });
 
-test("a member beyond the first 500 is mentioned, and many blocked people are shown in parts", async (t) => {
+test("a member beyond the first 500 is mentioned, and many blocked people are shown in parts", LONG, async (t) => {
   const { reader, writer, open } = await newRoom(t, "hall");
   const { root } = fixture.cluster;
   const users = Array.from({ length: 500 }, (_, index) => `a${index}`);

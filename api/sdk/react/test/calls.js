@@ -5,10 +5,11 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { captures, hasHungUp, installProbe, mediaFlows } from "../../../web/test/calls/probe.js";
 import { checkAppearance } from "../../../web/test/fixture.js";
+import { LONG } from "../../typescript/test/until.js";
 import { REPO } from "./readme.js";
 
 export function testCalls(app) {
-  test("the guide's example calls in strict mode, and hangs up when it is unmounted", async (t) => {
+  test("the guide's example calls in strict mode, and hangs up when it is unmounted", LONG, async (t) => {
     const example = readFileSync(new URL("app/calls.tsx", import.meta.url), "utf8");
     assert.ok(readFileSync(`${REPO}docs/guides/calls.md`, "utf8").includes(example));
     const [caller] = [await app.newUser(t, "caller"), await app.newUser(t, "callee")];

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../../../web/test/browser.js";
 import { PHONE, checkAppearance, hold } from "../../../web/test/fixture.js";
+import { LONG } from "../../typescript/test/until.js";
 import { useApp } from "./app.js";
 import { testCalls } from "./calls.js";
 import { testDrafts } from "./drafts.js";
@@ -394,7 +395,7 @@ test("the list of blocked people connects the chat by itself", async (t) => {
   await page.getByRole("listitem").waitFor({ state: "detached" });
 });
 
-test(`the list follows ${ROOMS} rooms over one connection, and opens one`, async (t) => {
+test(`the list follows ${ROOMS} rooms over one connection, and opens one`, LONG, async (t) => {
   const [shop] = [await app.newUser(t, "shop"), await app.newUser(t, "gus")];
   const rooms = await Promise.all(
     Array.from({ length: ROOMS }, (_, index) =>

@@ -12,7 +12,7 @@ import { Bus, Chat } from "../../dist/index.js";
 import { startCluster } from "../cluster.js";
 import { startEndpoint } from "../endpoint.js";
 import { serviceToken } from "../service.js";
-import { IS_LONG } from "../until.js";
+import { LONG } from "../until.js";
 
 const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 const readme = readFileSync(at("../../README.md"), "utf8");
@@ -23,7 +23,8 @@ const allBlocks = [...readme.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(({ index,
 }));
 const blocks = allBlocks.filter(({ language }) => language === "js");
 
-test(`the package installs from git${IS_LONG ? " and from a tarball" : ""}`, { timeout: 300_000 }, async (t) => {
+// The tests of the React components also install the tarball.
+test("the package installs from git and from a tarball", { ...LONG, timeout: 300_000 }, async (t) => {
   // cluster-scripts/check-examples runs the first shell block. Each other block must install the package.
   const [, ...installations] = allBlocks.filter(({ language }) => language !== "js");
   assert.equal(installations.length, 2);
@@ -58,8 +59,7 @@ test(`the package installs from git${IS_LONG ? " and from a tarball" : ""}`, { t
     );
     assert.match(stdout, /^function$/m);
   };
-  // The tests of the React components also install the tarball.
-  await Promise.all(installations.filter(({ code }) => IS_LONG || code.includes("git+")).map(install));
+  await Promise.all(installations.map(install));
 });
 
 test("the README's code compiles as strict TypeScript", () => {
