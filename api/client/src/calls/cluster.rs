@@ -187,7 +187,7 @@ pub enum ChangeStep {
 #[non_exhaustive]
 pub struct PreferredLeaders {
     /// The ids of at most 16 voters. If the list is empty, any node may lead.
-    #[schemars(with = "Vec<schema::NodeId>")]
+    #[schemars(with = "Vec<schema::NodeId>", length(max = 16))]
     pub nodes: Vec<u64>,
 }
 
