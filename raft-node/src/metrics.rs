@@ -233,7 +233,7 @@ impl Metrics {
             )?,
             log_retained_bytes: registry.gauge(
                 "quorate_log_retained_bytes",
-                "Bytes of the entries that the log still has; bounded by --log-bytes-max.",
+                "Bytes of the entries in the Raft log; see --log-bytes-max.",
             )?,
             snapshot_sent_bytes: AliasedGauge::new(
                 registry,

@@ -99,13 +99,13 @@ pub enum ClientCommand {
     #[command(subcommand)]
     #[doc(hidden)]
     Invite(invite_links::Invite),
-    /// Manage groups of users, which one name mentions together
+    /// Manage groups of users; mentioning a group mentions its members
     #[command(subcommand)]
     Group(mentions::Group),
     /// Invite and ban users, redact all of a user's messages, and file and handle reports
     #[command(subcommand)]
     Moderate(moderation::Moderate),
-    /// List the deleted rooms and users that can come back, and set for how long (admins only)
+    /// List the deleted rooms and users that can be restored, and set the time limit (admins only)
     #[command(subcommand)]
     Undo(undo::Undo),
     /// Export a room's messages as JSON lines

@@ -20,8 +20,8 @@ pub const UNATTENDED_TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Debug, Clone, clap::Args)]
 #[command(next_help_heading = "Global options")]
 pub struct Global {
-    /// Comma-separated client URLs of the nodes; the first node that responds is used. After `quorate init` or `join`,
-    /// root needs neither this nor a token on that machine
+    /// Comma-separated client URLs of the nodes; the first node that responds is used. On a machine that was set up
+    /// with `quorate init` or `join`, the system's root user needs neither this option nor a token
     #[arg(long, global = true, env = "QUORATE_ENDPOINTS", value_delimiter = ',', value_name = "URLS",
           default_value = DEFAULT_ENDPOINTS)]
     pub endpoints: Vec<String>,

@@ -81,7 +81,7 @@ impl Metrics {
         let matrix_losses = IntCounterVec::new(
             Opts::new(
                 "quorate_matrix_losses_total",
-                "To-device messages that met a full inbox, and times that an application service missed events.",
+                "Matrix to-device messages sent to a full inbox, and times that an application service missed events.",
             ),
             &["what"],
         );

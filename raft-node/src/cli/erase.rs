@@ -19,9 +19,10 @@ Examples:
 All deletions so far become final: what `quorate undo list` shows can no longer come back.
 
 Each node rewrites its data and keeps serving requests meanwhile. The command waits without a limit
-unless --timeout is given. The nodes continue if it ends early.
+unless --timeout is given. The nodes continue if the command is interrupted or times out.
 
-The exit code is 1 if a node has not finished. A node that is away erases its disk when it returns.";
+The exit code is 1 if a node has not finished. A node that is down erases the deleted data when it
+returns.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

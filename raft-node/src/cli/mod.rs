@@ -54,7 +54,7 @@ Exit codes:
   3  outcome unknown: the write may have been applied. To retry safely, repeat the command with
      --idempotency-key and the key from the error message (repeat `node` commands unchanged)
   4  success, but the result could not be written to standard output
-A command of several steps, such as import, can end with 1 or 2 after it has done a part.";
+A command of several steps, such as import, can exit with 1 or 2 after doing part of its work.";
 
 /// Quorate, a replicated chat store. This binary is both the server and the command-line client.
 #[derive(Debug, Parser)]
@@ -82,7 +82,7 @@ enum Command {
     /// List, add, replace and remove nodes, transfer leadership, and take snapshots
     #[command(subcommand)]
     Node(node::Node),
-    /// Hold an upgrade so that the nodes can go back, and finish it
+    /// Hold an upgrade so that it can be rolled back, or finish it
     #[command(subcommand)]
     Upgrade(upgrade::Upgrade),
     /// Create TLS certificates: your own certificate authority (CA), and a certificate for each node

@@ -33,10 +33,12 @@ their data directories, start those nodes instead, and no data is lost.
 The old directories are not modified. Nodes that use them can never join the new cluster.
 
 If the data of all nodes is damaged, add --backup PLACE --key-file FILE. The scheduled backups then
-give the state, and the nodes' logs add the last writes. Give the directories of a majority.
+supply the data, and the nodes' logs add the last writes. Pass the data directories of a majority of
+the nodes.
 
---until is the last resort if every node ends at the same log entry, at each start. Stop all nodes,
-and follow the same steps with --until ENTRY. If the nodes run, see `quorate node skip --help`.";
+--until is the last resort if every node crashes at the same log entry whenever it starts. Stop all
+nodes, and follow the same steps with --until ENTRY. If the nodes run, see
+`quorate node skip --help`.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

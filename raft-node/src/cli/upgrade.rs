@@ -24,8 +24,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const RAISE_TIMEOUT: Duration = Duration::from_secs(30);
 
 const HELP: &str = "\
-A new program may bring a new cluster version. That version rises when the last node runs the program,
-and the former program then no longer starts. A hold keeps the way back open. Use root's token.
+A new release may have a higher cluster version (the version of the data format and rules that all
+nodes share). The cluster switches to that version once every node runs the new release. After the
+switch, the old release no longer starts. A hold postpones the switch, so that you can still roll
+back. These commands require the root token.
 
 Example:
   quorate upgrade hold       before the last node gets the new program
@@ -35,11 +37,12 @@ Example:
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = HELP)]
 pub(crate) enum Upgrade {
-    /// Show the cluster version, what each node supports, and whether the nodes can go back
+    /// Show the cluster version, what each node supports, and whether a rollback is possible
     Status,
     /// Keep the cluster version from rising, until `upgrade finish`
     Hold,
-    /// Hold every upgrade for a time after its last node has got the new program. `quorate init` sets 24h
+    /// Set how long the cluster waits before it raises its version, once all nodes run a new release. `quorate init`
+    /// sets 24h
     Delay {
         /// Up to 90d. With 0s, the version rises at once
         #[arg(value_parser = parse_delay)]

@@ -43,7 +43,7 @@ const FLAGS: [Flag; 7] = [
     ),
     (
         "quorate_state_confirmed",
-        "1 if a majority had this node's state in the last comparison.",
+        "1 if this node's data matched that of a majority in the last comparison.",
         |sources| sources.core.integrity.known().verdict == Verdict::Same,
     ),
     (
@@ -90,7 +90,7 @@ impl Sources {
             "quorate_scrubs_total",
             "Times that this node has read its whole log and state.",
         )?;
-        let help = "Commands of the last 24 hours that the cluster has skipped, because their rules failed.";
+        let help = "Commands of the last 24 hours that the cluster has skipped, because applying them failed.";
         let skipped = registry.gauges("quorate_commands_skipped_last_day", help, &["kind"])?;
         let mut counts = BTreeMap::new();
         let mut update = move |sources: &Self| {

@@ -34,7 +34,7 @@ pub enum Mail {
     },
     /// Stop sending e-mail (admins only)
     Off(Confirmation),
-    /// Show your address, or have a link sent that confirms one
+    /// Show your e-mail address, or request a confirmation link for an address
     Address {
         /// The address to confirm
         email: Option<String>,
@@ -47,7 +47,7 @@ pub enum Mail {
         /// The link in the mail
         link: String,
     },
-    /// Have a link sent that sets a new password
+    /// Request a mail with a link for setting a new password
     ForgotPassword {
         /// The account's confirmed address
         email: String,
@@ -73,10 +73,11 @@ pub struct SetServer {
     /// The address from which mails come
     #[arg(long)]
     sender: String,
-    /// Address of the page, to which links lead
+    /// URL of the chat page, used for the links in mails
     #[arg(long, value_name = "URL")]
     base_url: String,
-    /// How long a message stays unread before it causes a digest; 0s turns digests off
+    /// How long a message stays unread before the user gets a digest (a mail about unread messages); 0s turns digests
+    /// off
     #[arg(long, value_name = "TIME", default_value = "15m", value_parser = |text: &str| duration::parse_with_unit(text, Duration::ZERO..=DAY))]
     digest_after: Duration,
 }

@@ -44,13 +44,14 @@ pub enum Notify {
         /// The phone's app, as shown by `notify app list`
         #[arg(long, conflicts_with_all = ["url", "web_push"])]
         app: Option<String>,
-        /// The phone's token from Apple's PushKit, which then gets the calls that ring
+        /// The phone's token from Apple's PushKit. Notifications of incoming calls are sent to this token
         #[arg(long, value_name = "TOKEN", conflicts_with_all = ["url", "web_push"])]
         voip_token: Option<String>,
         /// Sign the requests to --url with the secret in this file: whsec_ and 24 to 64 random bytes in base64
         #[arg(long, value_name = "FILE", conflicts_with_all = ["phone_token", "web_push"])]
         secret_file: Option<PathBuf>,
-        /// Pause this device when another user adds the same URL; a browser or a phone always is
+        /// Pause this device when another user adds the same URL. Browsers and phones behave this way even without this
+        /// option
         #[arg(long)]
         exclusive: bool,
         /// Send a notification again, with the same id, if it may not have arrived; by default none is sent twice

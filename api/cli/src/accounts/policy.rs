@@ -47,22 +47,26 @@ pub enum Policy {
         /// Number of characters in the shortest new password
         #[arg(long, value_name = "N")]
         password_chars_min: Option<u32>,
-        /// Whether users show their password before they change it, or add another way to sign in
+        /// Whether users must enter their current password to change it or to add another way to sign in
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         confirm_password: Option<bool>,
-        /// Whether users who sign in through an issuer may add a password, a second factor or a key
+        /// Whether users who sign in through an issuer (an external identity provider) may add a password, a second
+        /// factor or a key
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         issuer_passwords: Option<bool>,
         /// Whether admins who sign in with a password alone have only a user's rights, until they show a second factor
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         admin_second_factor: Option<bool>,
-        /// Whether users of an app cannot add a way to sign in, and what an admin has set for others ends with that role
+        /// With true, users who have no password or passkey cannot add a way to sign in. When an admin loses the admin
+        /// role, the passwords, identities and roles that this admin set for others are removed. Read api/policy.md in
+        /// the manual first, for the other effects
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         strict_grants: Option<bool>,
         /// Whether a node that has had no leader for 8 s refuses the reads of users, and ends its streams
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         require_leader: Option<bool>,
-        /// Whether a redaction also removes `kind` and `client_id`, and refusals are not stored for repeated requests
+        /// With true, redacting a message also removes its custom `kind` and hashes its `client_id`. Refused requests
+        /// are not remembered under their idempotency keys. See api/policy.md in the manual for the other effects
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         strict_deletion: Option<bool>,
         /// Issuer (`iss`) whose tokens create guests; may be repeated, and replaces the earlier list

@@ -23,8 +23,9 @@ const EXAMPLES: &str = "Examples:
 
 const ERASE: &str = "\
 It redacts the user's messages, and removes their reactions, files, invitations, reports, hooks and name
-everywhere. Rooms that they created go too, if nobody else is left in them or has written in them. It
-cannot be undone. The command waits until the cluster has finished; the work goes on if you interrupt it.
+everywhere. A room that the user created is deleted too, if it has at most 1000 messages and nobody else has written in
+it. Public and group rooms stay if they have other members. Erasing a user cannot be undone. The command waits until the
+cluster has finished; the work goes on if you interrupt it.
 Afterwards, `quorate erase` removes the old data from the disks.
 
 Examples:
@@ -71,7 +72,8 @@ pub enum User {
     Show { user: String },
     /// List users, sorted by name, or search for users
     List {
-        /// List only users for whom each of these words begins a word of the name or display name, best match first
+        /// Search words. Each must match the start of a word in the user's name or display name. The best match comes
+        /// first
         words: Vec<String>,
         /// Maximum number of users to list [default: all]
         #[arg(long)]
@@ -113,7 +115,8 @@ pub enum User {
         /// Whether the user is a guest, who has only the rights that `quorate policy show` lists for guests
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         guest: Option<bool>,
-        /// Whether the user is a bot, which may have a consumer group of its own name that sees only its rooms
+        /// Whether the user is a bot. A bot may read the changes in its rooms through a consumer group that has the
+        /// bot's name
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         bot: Option<bool>,
         /// Remove the password, which disables sign-in by password and ends the user's other sessions
@@ -168,7 +171,7 @@ pub enum User {
     },
     /// List the running and the finished erasures (admins only)
     Erasures,
-    /// Stop all that acts in a user's name, until the suspension ends (admins only)
+    /// Suspend a user: neither the user nor their programs can act until the suspension ends (admins only)
     Suspend {
         user: String,
         /// Reason for the suspension; the user can see it

@@ -50,7 +50,7 @@ pub enum File {
         #[arg(long, value_name = "PIXELS")]
         height: Option<u32>,
     },
-    /// Delete a file; messages that name it show it as removed (its uploader and admins only)
+    /// Delete a file (its uploader and admins only). Messages to which it is attached show it as removed
     Delete {
         /// The file's id, as printed by `file put` and `history`
         id: String,

@@ -26,11 +26,11 @@ pub enum Later {
         /// Name of the message; it replaces a scheduled one with this name [default: a new name]
         #[arg(long)]
         name: Option<String>,
-        /// Mention a member in any letter case, or a group; may be repeated
+        /// Mention a member (case is ignored) or a group of users; may be repeated
         #[arg(long, value_name = "NAME")]
         notify: Vec<String>,
     },
-    /// List your scheduled messages, with those that could not be sent
+    /// List your scheduled messages, including those that could not be sent
     List,
     /// Cancel a scheduled message
     Cancel { name: String },

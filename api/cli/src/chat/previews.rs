@@ -15,7 +15,7 @@ const EXAMPLES: &str = "Examples:
 pub enum Previews {
     /// Show whether links get previews
     Status,
-    /// Let the leader fetch the first link of each new message
+    /// Turn previews on. The leader node then fetches the first link of each new message
     On,
     /// Fetch no more links. Existing previews stay
     Off,

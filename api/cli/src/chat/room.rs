@@ -48,7 +48,7 @@ pub enum Room {
     Show { room: String },
     /// List your rooms, sorted by name; for root (the administrator), list all rooms
     List {
-        /// List only rooms for which each of these words begins a word of the name or title
+        /// Search words. Each must match the start of a word in the room's name or title
         words: Vec<String>,
         /// List only rooms with this attribute; admins search all rooms for it
         #[arg(long, value_name = "KEY:VALUE")]
@@ -62,7 +62,8 @@ pub enum Room {
     },
     /// List rooms that anybody may join
     Find {
-        /// List only rooms whose name or title contains this text, or words that begin with its words
+        /// List only rooms whose name or title contains this text. A room also matches if each search word is the start
+        /// of a word in its name or title
         words: Option<String>,
     },
     /// Show your direct-message room with a user, and create it if it does not exist
@@ -104,7 +105,8 @@ pub enum Room {
         /// Slow mode: the time that a user must wait between two messages, such as 30s; 0s turns it off
         #[arg(long, value_name = "TIME", value_parser = |text: &str| duration::parse_with_unit(text, Duration::ZERO..=Duration::from_secs(86_400)))]
         slow: Option<Duration>,
-        /// Whether those who join the group from now on read only what is sent while they are members; false shows all members everything again
+        /// With true, users who join this group room from now on can read only the messages sent while they are
+        /// members. With false, all members can read the whole history
         #[arg(long, value_name = "BOOL")]
         hide_history: Option<bool>,
     },

@@ -59,8 +59,8 @@ pub struct Send {
     /// Mention everybody in the room (owners and moderators only)
     #[arg(long, conflicts_with = "mention")]
     mention_room: bool,
-    /// Mention a member in any letter case, a group, or `here` for those who are online; may be repeated. Warns of those
-    /// whom it does not reach
+    /// Mention a member (case is ignored), a group of users, or `here` for the members who are online; may be repeated.
+    /// Prints a warning if the mention does not reach someone
     #[arg(long, value_name = "NAME", conflicts_with_all = ["mention", "mention_room"])]
     notify: Vec<String>,
     #[arg(skip)]

@@ -13,10 +13,12 @@ use crate::terminal::output::{Output, escape_name, escape_text};
 const EXAMPLES: &str = "Example:
   quorate matrix service add registration.yaml
 
-A bridge writes this file itself. Every node must reach the `url` in it, and for a private address needs --outgoing-allow.
+A bridge writes this file itself. Every node must be able to reach the `url` in the file. If that is a private address,
+allow it with the nodes' --outgoing-allow.
 The service can act as every user in its namespaces, and gets the events of all rooms that one of them is in.
 
-Adding a service again replaces its registration. That also resumes it after a restore.";
+Adding a service again replaces its registration. It also resumes a service that was paused by
+restoring a backup.";
 
 #[derive(Debug, clap::Subcommand)]
 pub enum AppServices {
@@ -26,7 +28,7 @@ pub enum AppServices {
         /// The registration, as YAML or JSON. `-` reads standard input
         file: PathBuf,
     },
-    /// List the services, and show whether they take their events
+    /// List the services, and show whether they accept the events sent to them
     List,
     /// Remove a service. Its users and rooms stay
     Remove {

@@ -20,7 +20,7 @@ pub enum Auth {
     Status,
     /// Allow nodes to serve without --auth on. They then treat everybody as root
     Off(Confirmation),
-    /// Take `auth off` back
+    /// Undo `auth off`, so that nodes must run with --auth on again
     On,
 }
 

@@ -16,7 +16,7 @@ const EXAMPLES: &str = "Examples:
   quorate file store s3://acme-chat/files      move them to a bucket
   quorate file store nodes                     move them back, and delete them from the bucket
 
-The nodes contact the bucket, not this command. So start every node with AWS_ACCESS_KEY_ID,
+This command does not access the bucket; the nodes do. So start every node with AWS_ACCESS_KEY_ID,
 AWS_SECRET_ACCESS_KEY, AWS_REGION and, for a store other than Amazon's, AWS_ENDPOINT_URL.
 
 The cluster keeps serving meanwhile. If you interrupt the command, the move goes on.";

@@ -20,14 +20,16 @@ const EXAMPLES: &str = "Example:
 The nodes must run with --auth on. The server name is final, and the API cannot be disabled again.
 Quorate does not federate: its users talk only to each other.
 
-The cluster keeps serving while the existing rooms are prepared. If you interrupt the command, that goes on.";
+The cluster keeps serving while the existing rooms are prepared. The preparation continues if you interrupt the
+command.";
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Matrix {
     /// Serve the Matrix client API beside /v1, on the same rooms
     #[command(after_help = EXAMPLES)]
     Enable {
-        /// Your domain, which ends the Matrix ids of users and rooms. It need not be the address of the nodes
+        /// Your domain. It becomes the last part of Matrix ids, as in `@alice:example.org`. It need not be the address
+        /// of the nodes
         server_name: String,
     },
     /// Show whether Matrix clients are served

@@ -51,8 +51,8 @@ Reads the logs of ZNC, irssi, WeeChat, HexChat, mIRC and eggdrop. Each line beco
                      or an unrecognised line
 The prefixes @ + % ~ & are removed from nicks. White space, control characters and slashes in a
 nick are encoded as %XX. Missing users are created, and so is the room (as a public room). Blank
-lines are skipped, but keep their line number. A file with no recognisable IRC line is refused; use
---raw to import any file line by line, with its blank lines.
+lines are not imported, but they count when lines are numbered. A file with no recognisable IRC line
+is refused. With --raw, any text file is accepted, and blank lines are imported too.
 
 Times are read as UTC. The date comes from the log itself, from --date, or from the file name.
 A log with any hour of 00 or above 12 is taken to use a 24-hour clock. In such a log, a step back
@@ -145,7 +145,8 @@ pub enum Import {
         /// Create the room and the senders again if they were deleted since an earlier import. Erased users stay erased
         #[arg(long)]
         recreate: bool,
-        /// Import the lines of this sender, who only shares the name of an erased user. Can be repeated
+        /// Import this sender's lines although an erased user had the same name. Use it only if they are different
+        /// people; may be repeated
         #[arg(long, value_name = "NAME")]
         namesake: Vec<String>,
     },
@@ -166,7 +167,8 @@ pub enum Import {
         /// Create the room and the senders again if they were deleted since an earlier import. Erased users stay erased
         #[arg(long)]
         recreate: bool,
-        /// Import the lines of this sender, who only shares the name of an erased user. Can be repeated
+        /// Import this sender's lines although an erased user had the same name. Use it only if they are different
+        /// people; may be repeated
         #[arg(long, value_name = "NAME")]
         namesake: Vec<String>,
     },

@@ -20,10 +20,11 @@ pub(in crate::cli) struct Choice {
     /// place has]
     #[arg(conflicts_with_all = ["until", "cluster"])]
     backup: Option<String>,
-    /// The moment of the scheduled backups to go to: a time such as 2026-01-31T14:04:00+01:00, a revision, or `latest`
+    /// For scheduled backups, the point to restore or verify: a time such as 2026-01-31T14:04:00+01:00, a revision, or
+    /// `latest`
     #[arg(long, value_name = "TIME", value_parser = parse_until)]
     until: Option<Until>,
-    /// The id of the cluster, if the place has scheduled backups of several
+    /// The id of the cluster, if PLACE holds scheduled backups of several clusters
     #[arg(long, value_name = "ID")]
     cluster: Option<String>,
 }

@@ -57,8 +57,8 @@ pub(crate) struct Create {
     /// the backup
     #[arg(long)]
     local: bool,
-    /// Store each uploaded file once for all backups in this place, instead of once in each. --keep removes a file with
-    /// the last backup that has it. Copy the whole place if you copy such a backup
+    /// Store each uploaded file once for all backups in this place, instead of once in each. --keep removes a file once
+    /// no backup needs it. To copy a deduplicated backup, copy all of PLACE
     #[arg(long)]
     deduplicate: bool,
 }

@@ -52,6 +52,7 @@ Examples:
   quorate backup verify /backup                        check the newest backup for damage
 
 To create a key for --key-file: (umask 077; openssl rand -hex 32 > /etc/quorate/backup-key)
+
 Keep a copy of the key elsewhere. Without it, the backups cannot be read.";
 
 const CREATE_HELP: &str = "\
@@ -72,9 +73,10 @@ A restored backup starts a new cluster, which may have any number of nodes:
      Otherwise start all nodes with the same --initial-cluster, the others with empty directories.
      They copy the data from the restored node. Its log names any node that was started wrongly.
 All sessions and locks end, so users must sign in again. Clients must discard their saved positions
-and reload their rooms. Users whom the place lists as erased are erased again. The schedule of
-backups is paused until you run `quorate backup schedule` again.
-If the policy has strict_deletion, the later deletions that scheduled backups have are repeated too.
+and reload their rooms. PLACE keeps a list of erased users, and the restore erases them again. The
+schedule of backups is paused until you run `quorate backup schedule` again.
+If the policy has strict_deletion, the restore also repeats later deletions that it finds in the
+scheduled backups.
 
 With --room, one room is restored into a running cluster. Try `quorate room undelete` first, which
 loses nothing. --room restores the title, the join rule, the members who still exist, the bans, and
@@ -85,10 +87,10 @@ If the restore is interrupted, run the same command again to resume it.";
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Backup {
-    /// Make the cluster back itself up, so that any second can be restored
+    /// Make the cluster back itself up, so that you can restore to a chosen point in time
     #[command(after_help = schedule::HELP)]
     Schedule(schedule::Schedule),
-    /// Show the schedule, and how old the newest restorable second is
+    /// Show the schedule, and the age of the newest data that can be restored
     Status,
     /// Make one backup of a running cluster. If the backup is interrupted, run the command again to resume it
     #[command(after_help = CREATE_HELP)]

@@ -28,7 +28,8 @@ pub(crate) struct Restore {
     /// Leave out uploaded files that are missing or damaged, in scheduled or deduplicated backups
     #[arg(long, conflicts_with = "room")]
     skip_damaged_files: bool,
-    /// Bring back what was deleted since, even if the policy has strict_deletion. Erased users stay erased
+    /// Bring back what was deleted after the restored point in time, even if the policy has strict_deletion. Erased
+    /// users stay erased
     #[arg(long)]
     with_deleted: bool,
     /// Restore only this room, into the running cluster
@@ -37,7 +38,8 @@ pub(crate) struct Restore {
     /// The name for the restored room. No existing room may have this name [default: its original name]
     #[arg(long, value_name = "NAME", requires = "room")]
     to: Option<String>,
-    /// Restore the messages of this deleted author, who only shares the name of an erased user. Can be repeated
+    /// Restore this deleted author's messages although an erased user had the same name. Use it only if they are
+    /// different people; may be repeated
     #[arg(long, value_name = "NAME", requires = "room", conflicts_with = "data_dir")]
     namesake: Vec<String>,
     /// The directory in which the backup is temporarily unpacked for --room. It needs as much free space as the

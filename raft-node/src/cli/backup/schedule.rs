@@ -21,11 +21,14 @@ const FAILING_MAX: Duration = Duration::from_secs(30);
 const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) const HELP: &str = "\
-One node copies the log every two seconds, and from time to time a base: the whole state, without
-what the place already has. Together they restore any second. If that node dies, another goes on.
+One node copies the log of new writes to PLACE every two seconds. At the interval of --every, it
+also stores a base, which is a full backup. Data that PLACE already has is not uploaded again. With
+a base and the log, you can restore to any second. If the copying node fails, another node takes
+over.
 
-The nodes contact PLACE, not this command. Start every node with --backup-key-file, and for a bucket
-with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and, unless it is Amazon's, AWS_ENDPOINT_URL.
+This command does not access PLACE; the nodes do. Start every node with --backup-key-file, and for a
+bucket with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and, unless it is Amazon's,
+AWS_ENDPOINT_URL.
 
 Examples:
   quorate backup schedule s3://backups/chat --every 6h --keep 14d
@@ -36,11 +39,12 @@ Examples:
 pub(crate) struct Schedule {
     /// s3://BUCKET/PREFIX, or the absolute path of a directory that all nodes share
     place: String,
-    /// The time between two bases. A restore applies the log of up to this time [default: as before, at first 6h]
+    /// The time between two bases (full backups). A restore starts from a base and replays the writes made after it
+    /// [default: unchanged, or 6h for a new schedule]
     #[arg(long, value_name = "TIME", value_parser = parse_interval)]
     every: Option<Duration>,
-    /// How long a base and its log are kept; at least twice --every. The last proven base always stays
-    /// [default: as before, at first 14d]
+    /// How long a base and its log are kept; at least twice --every. The newest base that passed a trial restore is
+    /// always kept [default: unchanged, or 14d for a new schedule]
     #[arg(long, value_name = "TIME", value_parser = parse_keep)]
     keep: Option<Duration>,
     /// Exit as soon as the schedule is stored, without waiting for the first base

@@ -48,11 +48,11 @@ pub(crate) enum Node {
     Add(add::Add),
     /// Replace a node, which may be down, with a new one, and wait until the new node is a voting member
     Replace(replace::Replace),
-    /// Make a read replica a voting member, also in the place of one that is down
+    /// Make a read replica a voting member, optionally replacing a voter that is down
     Promote(promote::Promote),
     /// Replace a node's data with that of a healthy node, and wait until it serves again
     Refill(refill::Refill),
-    /// Skip a command that the nodes cannot apply, if they wait for that decision
+    /// Skip a command in the Raft log that the nodes cannot apply and that blocks the cluster
     Skip(skip::Skip),
     /// Remove a node from the cluster
     Remove(remove::Remove),

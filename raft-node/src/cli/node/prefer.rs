@@ -12,12 +12,17 @@ Examples:
   quorate node prefer 1 2      node 1 or node 2 should lead
   quorate node prefer --none   any node may lead
 
-`quorate status` shows the choice, and a restore keeps it. A node that replaces a preferred one is preferred too.
+`quorate status` shows the preferred nodes. Restoring a backup keeps the preference. A node that replaces a preferred
+one is preferred too.
 
-Another node leads until a preferred one has been healthy and up to date for 5 seconds.
-That wait doubles with each return, up to 11 minutes, and is reset after an hour without one.
-A `node transfer` stands for 10 minutes, or until the former leader stops. Repeat this command to reset both.
-Leadership does not return while members change, or while a voter is in quarantine.";
+Any voter can still win an election. If the leader is not preferred, it hands over to a preferred node that has been
+healthy and up to date for 5 seconds. Hand-overs delay writes, so the leader doubles this waiting time after each
+attempt, up to about 11 minutes. After an hour without an attempt, the waiting time is 5 seconds again.
+
+After `node transfer`, the preference is ignored for 10 minutes, or until the former leader stops. Running `node prefer`
+again ends that pause and resets the waiting time.
+
+The leader does not hand over while nodes are being added or removed, or while a voter's data is being repaired.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

@@ -14,7 +14,7 @@ Examples:
   quorate node promote 4
   quorate node promote 4 --replace 2
 
-With --replace, the replica takes the vote of another node in one step, and that node is removed.
+With --replace, the replica becomes a voter and the other node is removed, in one step.
 This is the quickest way to replace a dead voter, because a replica already has the data.
 
 The replica must be running, up to date, and as near to the other voters as they are to each other.

@@ -16,7 +16,8 @@ Examples:
   quorate node refill 3 --from 1   if the nodes differ, no majority agrees, and node 1 is right
 
 The node keeps its id and its vote, but answers no requests meanwhile. It needs disk space for a second copy of its
-data, and keeps the old one in the folder aside for a while. A node that finds damage refills itself.";
+data. Unless the old copy is damaged, it stays in the data directory's folder `aside/` until the
+next erasure. A node that finds damage refills itself.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

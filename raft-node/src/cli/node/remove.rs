@@ -17,8 +17,9 @@ Example:
 The command exits once the removal is committed. The node then stops itself. Its id can never be used
 again. A removal that would leave the cluster without a quorum (a working majority) is refused.
 
-If the node was announced but has not been reached yet, the command only cancels that change, and the
-id stays free. If that node runs, it waits until it is announced again or restarted.";
+If the node is being added and the cluster has not reached it yet, the command only cancels the
+addition. The id can then be used again. If that node is running, it waits until you add it again or
+restart it.";
 
 /// The time-out for asking what the removal has done. After it, the command reports a removal.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(3);

@@ -16,9 +16,9 @@ To replace a node that has lost its disk, start a node with a new id and an empt
   quorate node replace 1 5 --client-url http://127.0.0.1:7105 --peer-addr 127.0.0.1:7205
 
 The old node remains a voter until the new node has caught up. Then they are swapped in one step, so
-the number of voters never drops. The command waits as long as there is progress (--timeout), even
-across leader changes. If it is interrupted or times out, it exits with 3 and the cluster continues
-the change. Repeat the command to resume waiting.";
+the number of voters never drops. The command waits, even across leader changes, and gives up after
+--timeout without progress. If it is interrupted or times out, it exits with 3 and the cluster
+continues the change. Repeat the command to resume waiting.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

@@ -13,8 +13,8 @@ acknowledged the command. `quorate status` then names the log entry. Try these s
   3. Skip the command, as root. Repeat that if the cluster waits at a later entry.
        quorate node skip 4711 --accept-data-loss
 
-If the command was acknowledged, it is lost, and the writes after it get other numbers. Their edits and redactions can
-then reach other messages. So stop one node first, copy its data directory, and start it again.";
+If the command was acknowledged, it is lost, and the writes after it get different sequence numbers. Later edits and
+redactions can then change the wrong messages. So stop one node first, copy its data directory, and start it again.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

@@ -22,7 +22,8 @@ const TOKENS_MAX: usize = 64;
 const PUBLISH_TIMEOUT: Duration = Duration::from_secs(4);
 
 const HELP: &str = "\
-Whoever has an unused token and reaches a peer port can read and change everything. Use root's token.
+Whoever has an unused token and reaches a peer port can read and change all data. These commands
+require the root token.
 
 Examples:
   quorate node token create                  for a further voter
@@ -32,7 +33,7 @@ Examples:
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = HELP)]
 pub(crate) enum Tokens {
-    /// Print a token for one machine. By default, that becomes a voter
+    /// Print a token for one machine. By default, the machine joins as a voting member
     #[command(after_help = HELP)]
     Create {
         /// The machine becomes a read replica

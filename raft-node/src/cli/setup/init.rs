@@ -23,9 +23,9 @@ const RECORD_TIMEOUT: Duration = Duration::from_secs(5);
 const LETS_ENCRYPT: &str = "https://acme-v02.api.letsencrypt.org/directory";
 
 const HELP: &str = "\
-The node gets accounts, TLS, limits for users, a key for backups and a commented configuration file. With
-the package, its service is started. The command prints a link that makes the first admin, and the
-commands for two more machines. Repeating it overwrites nothing, and prints what is still to do.
+The node gets accounts, TLS, limits for users, a key for backups and a commented configuration file. If Quorate was
+installed as a package, the systemd service is started. The command prints a link for creating the first admin account,
+and the commands for two more machines. Repeating it overwrites nothing, and prints what is still to do.
 
 Examples:
   quorate init --domain chat.example.com                    HTTPS from Let's Encrypt, on port 443
@@ -35,14 +35,15 @@ Examples:
 #[derive(Debug, clap::Args)]
 #[command(after_help = HELP)]
 pub(crate) struct Init {
-    /// Name at which people open the chat. It must point to this machine. The cluster gets its certificate through ACME,
-    /// and accepts that server's terms of service. Without it, browsers warn of the certificate
+    /// Name at which people open the chat. It must point to this machine. The cluster gets its certificate from an ACME
+    /// server (by default Let's Encrypt), and accepts that server's terms of service. Without --domain, browsers show a
+    /// certificate warning
     #[arg(long, value_name = "NAME", value_parser = parse_domain)]
     domain: Option<String>,
     /// The ACME server, or `off` if you bring your own certificate
     #[arg(long, value_name = "URL", requires = "domain", default_value = LETS_ENCRYPT)]
     acme_directory: String,
-    /// The domain belongs to a proxy at these addresses, which has the certificate. The node listens on port 7101
+    /// IP addresses of a reverse proxy that serves the domain and has its certificate. The node listens on port 7101
     #[arg(
         long,
         value_name = "IP,…",
@@ -54,8 +55,8 @@ pub(crate) struct Init {
     /// Go on although the domain does not seem to point here, as behind some routers
     #[arg(long, requires = "domain")]
     skip_dns_check: bool,
-    /// For a node of a cluster that exists: only create the directory of keys. The other nodes fetch theirs with `quorate
-    /// node token create --adopt` and `quorate join`
+    /// On a node of an existing cluster, only create the directory for `--keys-dir`. The other nodes then fetch their
+    /// keys with `quorate node token create --adopt` and `quorate join`
     #[arg(long, conflicts_with_all = ["domain", "address", "client_port", "peer_port", "set"])]
     adopt: bool,
     /// With --adopt, for nodes that use TLS between them already: the directory with their ca.crt and ca.key

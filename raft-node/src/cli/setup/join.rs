@@ -30,10 +30,12 @@ const ASK_TIMEOUT: Duration = Duration::from_secs(15);
 const STALL_TIMEOUT: Duration = Duration::from_mins(10);
 
 const HELP: &str = "\
-The node gets its id, its certificate and the cluster's settings. With the package, its service is started,
-and the command waits until it has all data. If the command is interrupted, repeat it with the same token.
+The node gets its id, its certificate and the cluster's settings. If Quorate was installed as a package, the systemd
+service is started, and the command waits until the node has all data. If the command is interrupted, repeat it with the
+same token.
 
-The second node of a cluster serves at once, and votes when the third has come.
+The second node of a cluster serves clients at once, but becomes a voter only when a third node has
+joined.
 
 Examples:
   quorate join qj1_…

@@ -22,6 +22,7 @@ Examples:
 
 --haproxy writes one backend with the healthy instances. Refer to it in your own configuration, for example with
 `default_backend orders`, and load both:  haproxy -f haproxy.cfg -f conf.d
+
 --prometheus writes all instances for file_sd_configs, with the labels __meta_quorate_service, _instance, _health and
 _attribute_NAME. Prometheus reloads the file automatically.
 

@@ -39,10 +39,10 @@ All messages are read before anything is sent. They wait in a temporary file in 
 Standard error lists what is left out or changed, and standard output the totals.
 
 You can repeat the command after an interruption, or with a newer export. It sends only what is new,
-and applies later edits. What was deleted here stays deleted, unless --recreate names it.
+and applies later edits. What was deleted in Quorate stays deleted, unless --recreate names it.
 
 The new users have no password; see `quorate user reset-password`. A person or a channel whose name
-is taken gets a number after the name. Use --dry-run first to see these.";
+is taken gets a number after the name. Use --dry-run first to see which names change.";
 
 #[derive(Debug, Args)]
 #[non_exhaustive]
@@ -65,7 +65,8 @@ pub struct Archive {
     /// Repeat the option, or give '*' for all. Erased users stay erased
     #[arg(long, value_name = "NAME")]
     recreate: Vec<String>,
-    /// The id of a person who is not the erased user of the same name, and so is imported. Repeat it for more people
+    /// Import the person with this id although an erased user had the same name. Use it only if they are different
+    /// people; may be repeated
     #[arg(long, value_name = "ID")]
     namesake: Vec<String>,
     /// A name for the installation that wrote the export. Exports with different names share no people and no rooms

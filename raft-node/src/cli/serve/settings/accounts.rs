@@ -27,21 +27,21 @@ pub(crate) struct AccountSettings {
     /// [default: closed]
     #[arg(long, env = "QUORATE_SIGN_UP", value_enum)]
     pub(crate) sign_up: Option<SignUp>,
-    /// How long a user stays signed in, such as 90s, 15m or 12h; from 1 second to 366 days. An issuer has its own
-    /// setting [default: 30d]
+    /// How long a user stays signed in, such as 90s, 15m or 12h; from 1 second to 366 days. Sessions from an external
+    /// identity provider use the setting in its `issuer` table instead [default: 30d]
     #[arg(long, env = "QUORATE_SESSION_TTL", value_name = "TIME")]
     pub(crate) session_ttl: Option<String>,
-    /// Attempts to sign in or sign up that one address may make per second at each node. It may use up those of 20
-    /// seconds at once. Tokens of issuers and passkeys do not count [default: 5]
+    /// Attempts to sign in or sign up that one address may make per second at each node. A burst of 20 times this
+    /// number is allowed. Sign-ins with a passkey or with an identity provider's token do not count [default: 5]
     #[arg(long, env = "QUORATE_SIGN_IN_RATE", value_name = "N")]
     pub(crate) sign_in_rate: Option<u32>,
     /// Address at which people open the cluster in a browser, usually that of the proxy in front of it. OpenID Connect
-    /// returns there. Passkeys belong to its domain, and stop working if that changes. Requires `--auth on`
-    /// [example: `https://chat.example.org`]
+    /// providers redirect users to this address after sign-in. Passkeys are tied to its domain, and stop working if the
+    /// domain changes. Requires `--auth on` [example: `https://chat.example.org`]
     #[arg(long, env = "QUORATE_PUBLIC_URL", value_name = "ORIGIN")]
     pub(crate) public_url: Option<String>,
-    /// Web page on which users find help and the operator's contact. The Matrix API tells it to anybody
-    /// [example: `https://example.org/help`]
+    /// Web page on which users find help and the operator's contact. The Matrix API publishes this URL, also to people
+    /// who are not signed in [example: `https://example.org/help`]
     #[arg(long, env = "QUORATE_SUPPORT_PAGE", value_name = "URL")]
     pub(crate) support_page: Option<String>,
     /// External systems whose tokens sign users in. Only the file can have this setting.

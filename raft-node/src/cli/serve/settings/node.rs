@@ -33,8 +33,8 @@ pub(crate) struct NodeSettings {
     /// `http://10.0.0.2:7101,http://10.0.0.3:7101`]
     #[arg(long, env = "QUORATE_JOIN", value_name = "URL,…")]
     pub(crate) join: Option<String>,
-    /// Join as a read replica, which holds connections and serves every request, but never votes and delays no write.
-    /// Requires `--join`. It has no effect once the node is a member [default: false]
+    /// Join as a read replica, which serves all kinds of requests but never votes. Writes do not wait for a replica.
+    /// Requires `--join`. This setting has no effect once the node is a member [default: false]
     #[arg(long, env = "QUORATE_REPLICA", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     pub(crate) replica: Option<bool>,
@@ -51,21 +51,23 @@ pub(crate) struct NodeSettings {
     #[arg(long, env = "QUORATE_REPLACE_IF_EMPTY", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     pub(crate) replace_if_empty: Option<bool>,
-    /// If the log or the vote is damaged and the other nodes are healthy, set the data aside and join under a new id.
-    /// This includes `--replace-if-empty` [default: false]
+    /// If this node's Raft log or stored vote is damaged and the other nodes are healthy, set the data aside and join
+    /// under a new id. This setting implies `--replace-if-empty` [default: false]
     #[arg(long, env = "QUORATE_REPLACE_IF_DAMAGED", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     pub(crate) replace_if_damaged: Option<bool>,
-    /// Maximum number of client connections, from 100 to 10000000. The node takes as many WebSockets, and seven eighths
-    /// as many event streams. It admits fewer connections if its limit of open files is too low [default: 16000]
+    /// Maximum number of client connections, from 100 to 10000000. The limit for WebSockets is the same number, and the
+    /// limit for event streams is 7/8 of it. The node admits fewer connections if its limit of open files is too low
+    /// [default: 16000]
     #[arg(long, env = "QUORATE_CONNECTIONS_MAX", value_name = "N")]
     pub(crate) connections_max: Option<usize>,
     /// Number of threads that handle requests and replication, from 1 to 255
     /// [default: the number of cores minus 1, at least 1] [example: 4]
     #[arg(long, env = "QUORATE_WORKER_THREADS", value_name = "N")]
     pub(crate) worker_threads: Option<NonZeroU8>,
-    /// Keep the cluster at version N or below, so that the nodes can go back to an older program. A node does not start
-    /// on a higher version. See also `quorate upgrade hold` [default: the program's own version] [example: 5]
+    /// Keep the cluster at version N or below, so that the nodes can go back to an older program. The node refuses to
+    /// start if the cluster version is already above N. See also `quorate upgrade hold`
+    /// [default: the program's own version] [example: 5]
     #[arg(long, env = "QUORATE_CLUSTER_VERSION_MAX", value_name = "N")]
     pub(crate) cluster_version_max: Option<u32>,
 }

@@ -7,9 +7,9 @@ use serde::Deserialize;
 #[derive(Debug, Default, clap::Args, Deserialize)]
 #[command(next_help_heading = "Storage")]
 pub(crate) struct StorageSettings {
-    /// Size limit of the Raft log, which holds recent writes for replication; at least 1 MiB. At this size, or up to an
-    /// eighth earlier, the node takes a snapshot and cuts the log to half the limit
-    /// [default: 536870912, which is 512 MiB]
+    /// Size limit of the Raft log, which holds recent writes for replication; at least 1 MiB. When the log is between
+    /// 7/8 full and full, the node takes a snapshot and cuts the log to half the limit. The log can exceed the limit
+    /// while scheduled backups or a recovering node still need its entries [default: 536870912, which is 512 MiB]
     #[arg(long, env = "QUORATE_LOG_BYTES_MAX", value_name = "BYTES")]
     pub(crate) log_bytes_max: Option<u64>,
     /// The node deletes entries of the Raft log that are older than this. The data that they wrote stays
@@ -25,7 +25,7 @@ pub(crate) struct StorageSettings {
     #[arg(long, env = "QUORATE_JOURNAL_CHANGES_MAX", value_name = "N")]
     pub(crate) journal_changes_max: Option<u64>,
     /// Deleted and redacted data is gone from the disks after this time, from 10s to 365d. If anything was written,
-    /// each node erases such data two to four times in this time [default: 48h]
+    /// each node erases such data two to four times per period [default: 48h]
     #[arg(long, env = "QUORATE_ERASE_WITHIN", value_name = "TIME")]
     pub(crate) erase_within: Option<String>,
     /// Unless a majority of the voters has this much free disk space, writes get HTTP status 507. Deletions and
@@ -36,7 +36,7 @@ pub(crate) struct StorageSettings {
     /// [default: a sixteenth of the memory that the process may use] [example: 268435456]
     #[arg(long, env = "QUORATE_BLOCK_CACHE_BYTES", value_name = "BYTES")]
     pub(crate) block_cache_bytes: Option<u64>,
-    /// Disk space for copies of uploaded files while they are in a bucket; see `quorate file store`
+    /// Disk space for caching uploaded files that are stored in an S3 bucket; see `quorate file store`
     /// [default: 1073741824, which is 1 GiB]
     #[arg(long, env = "QUORATE_FILES_CACHE_BYTES", value_name = "BYTES")]
     pub(crate) files_cache_bytes: Option<u64>,
@@ -52,7 +52,7 @@ pub(crate) struct StorageSettings {
     /// [default: 43200, which is 12 hours]
     #[arg(long, env = "QUORATE_SCRUB_INTERVAL_S", value_name = "SECONDS")]
     pub(crate) scrub_interval_s: Option<u32>,
-    /// How often in 24 hours the node may repair its own data. If it needs another repair, it ends [default: 2]
+    /// How often in 24 hours the node may repair its own data. If it needs another repair, the node exits [default: 2]
     #[arg(long, env = "QUORATE_REPAIRS_PER_DAY", value_name = "N")]
     pub(crate) repairs_per_day: Option<u16>,
     /// Rate limit for each snapshot that this node sends to another, at least 65536; 0 means none [default: 0]

@@ -5,9 +5,9 @@ use serde::Deserialize;
 #[derive(Debug, Default, clap::Args, Deserialize)]
 #[command(next_help_heading = "Heartbeats and elections")]
 pub(crate) struct TimerSettings {
-    /// Network round-trip time between the nodes, as measured by ping; at most 400. It raises the defaults of the next
-    /// three settings to 3, 9 and 18 times this value, and never lowers them. Use the same value on all nodes
-    /// [default: 0]
+    /// Network round-trip time between the nodes, as measured by ping; at most 400. The default heartbeat interval
+    /// becomes at least 3 times this value. The default minimum and maximum election timeouts become at least 9 and 18
+    /// times this value. Use the same value on all nodes [default: 0]
     #[arg(long, env = "QUORATE_ROUND_TRIP_MS", value_name = "MS")]
     pub(crate) round_trip_ms: Option<u64>,
     /// How often the leader sends a heartbeat to tell the other nodes that it is running [default: 50]
@@ -18,9 +18,9 @@ pub(crate) struct TimerSettings {
     #[arg(long, env = "QUORATE_ELECTION_TIMEOUT_MIN_MS", value_name = "MS")]
     pub(crate) election_timeout_min_ms: Option<u64>,
     /// Maximum time without a heartbeat before a node starts to elect a new leader. It must be above the minimum, and
-    /// at most 60000. It is also the length of the leader's lease, during which the other nodes refuse to vote for a
-    /// new leader, so such an election ends after about twice this time. A leader that sends and answers nothing at all is
-    /// replaced after 200 ms less than this time, but not before 400 ms or the minimum [default: 600]
+    /// at most 60000. Nodes also refuse to vote for this long after they last heard from the leader, so a normal
+    /// election ends after about twice this time. A completely unresponsive leader is replaced sooner, after this time
+    /// minus 200 ms. That shorter wait is at least 400 ms, and at least `--election-timeout-min-ms` [default: 600]
     #[arg(long, env = "QUORATE_ELECTION_TIMEOUT_MAX_MS", value_name = "MS")]
     pub(crate) election_timeout_max_ms: Option<u64>,
 }

@@ -8,7 +8,8 @@ use serde::Deserialize;
 #[command(next_help_heading = "TLS")]
 pub(crate) struct TlsSettings {
     /// Directory in which the node keeps and renews its own certificates. `quorate init` and `quorate join` create it.
-    /// It replaces the `--peer-tls-…` settings, and `--tls-cert` unless that is set [example: /var/lib/quorate-keys]
+    /// It replaces the `--peer-tls-…` settings. It also supplies the certificate for clients, unless `--tls-cert` is
+    /// set [example: /var/lib/quorate-keys]
     #[arg(long, env = "QUORATE_KEYS_DIR", value_name = "DIR")]
     pub(crate) keys_dir: Option<PathBuf>,
     /// How long the node's own certificate in `--keys-dir` is valid, from 10s to 3650d. It is renewed after half of this
@@ -30,8 +31,8 @@ pub(crate) struct TlsSettings {
     #[arg(long, env = "QUORATE_ACME_CA_FILE", value_name = "FILE")]
     pub(crate) acme_ca_file: Option<PathBuf>,
     /// PEM file with this node's certificate for clients, followed by the certificates of its issuers if clients lack
-    /// them. By default, client connections are not encrypted. `quorate cert` creates such a file. The node reloads it
-    /// when it changes [example: /etc/quorate/node-1.crt]
+    /// them. `quorate cert` creates this file, and the node reloads it when it changes. By default, client connections
+    /// are not encrypted [example: /etc/quorate/node-1.crt]
     #[arg(long, env = "QUORATE_TLS_CERT", value_name = "FILE")]
     pub(crate) tls_cert: Option<PathBuf>,
     /// PEM file with the private key for `--tls-cert`, without a passphrase [example: /etc/quorate/node-1.key]

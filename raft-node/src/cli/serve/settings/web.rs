@@ -23,9 +23,10 @@ pub(crate) struct WebSettings {
     /// and pictures of its pages. May be repeated [example: 10.2.0.0/16]
     #[arg(long, env = "QUORATE_PREVIEW_ALLOW", value_name = "CIDR", value_delimiter = ',')]
     pub(crate) preview_allow: Option<Vec<String>>,
-    /// HTTP proxy for notifications, hooks, checks and bridges, with `USER:PASSWORD@` before the host if it needs them.
-    /// The node resolves each name, checks the address, and asks the proxy for that address. By default, the node
-    /// connects directly [example: `http://proxy.example.org:3128`]
+    /// HTTP proxy for notifications, hooks, checks, bridges and link previews. If it needs a login, put
+    /// `USER:PASSWORD@` before the host. The node resolves each host name itself, checks that the IP address is
+    /// allowed, and asks the proxy to connect to it. By default, the node connects directly
+    /// [example: `http://proxy.example.org:3128`]
     #[allow(
         rustdoc::broken_intra_doc_links,
         reason = "the brackets hold the example, not a link"
