@@ -33,8 +33,14 @@ def variants(schema: Json) -> list[Json]:
     return [*schema.get("anyOf", []), *schema.get("oneOf", [])]
 
 
+def counts_bytes(schema: Json) -> bool:
+    """JSON Schema counts characters, but most limits are in bytes. Those have one of our formats, or say so."""
+    return schema.get("format", "").startswith("quorate-") or " bytes" in schema.get("description", "")
+
+
 def limits(schema: Json) -> Iterator[str]:
-    for lower, upper, unit in BOUNDS:
+    for lower, upper, counted in BOUNDS:
+        unit = "byte" if counted == "character" and counts_bytes(schema) else counted
         low, high = schema.get(lower), schema.get(upper, INTEGER_MAX)
         if high != INTEGER_MAX:
             amount = f"at most {high:,}" if low is None else f"{low:,}" if low == high else f"{low:,} to {high:,}"
@@ -55,6 +61,8 @@ def type_of(schema: Json, page: str = "") -> str:
         name = ", ".join(map(literal, schema["enum"]))
     elif variants(schema):
         name = " or ".join(type_of(variant, page) for variant in variants(schema))
+    elif "items" in schema and "additionalProperties" in schema:
+        name = " or ".join(schema["type"])
     elif "items" in schema:
         name = f"list of {type_of(schema['items'], page)}"
     elif isinstance(schema.get("additionalProperties"), dict):

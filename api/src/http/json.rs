@@ -103,10 +103,10 @@ pub(crate) struct UserPatch {
     #[serde(deserialize_with = "nullable")]
     #[schemars(with = "Option<schema::Avatar>")]
     pub(crate) avatar: Option<Option<String>>,
-    /// Whether the policy's rights of guests apply to the user.
+    /// Whether the user is a guest, and so has the rights that the policy gives to guests.
     #[serde(deserialize_with = "nullable")]
     pub(crate) guest: Option<Option<bool>>,
-    /// Whether the user is a bot, which may have a consumer group of its rooms.
+    /// Whether the user is a bot. A bot may read the changes of its rooms through its own consumer group.
     #[serde(deserialize_with = "nullable")]
     pub(crate) bot: Option<Option<bool>>,
 }

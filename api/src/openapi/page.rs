@@ -245,7 +245,11 @@ impl<'a> Page<'a> {
             ("default", "default"),
         ] {
             if let Some(value) = schema.get(bound) {
-                let unit = if bound.ends_with("Length") { " characters" } else { "" };
+                let unit = if bound.ends_with("Length") {
+                    length_unit(schema)
+                } else {
+                    ""
+                };
                 let _ = write!(words, ", {word} {}{unit}", escape(&value.to_string()));
             }
         }
@@ -258,6 +262,15 @@ impl<'a> Page<'a> {
 
     fn put(&mut self, html: &str) {
         self.html.push_str(html);
+    }
+}
+
+/// JSON Schema counts characters, but most limits are in bytes. Those have one of our formats, or say so.
+fn length_unit(schema: &Value) -> &'static str {
+    if text(&schema["format"]).starts_with("quorate-") || text(&schema["description"]).contains(" bytes") {
+        " bytes"
+    } else {
+        " characters"
     }
 }
 

@@ -82,7 +82,7 @@ pub(super) fn in_header(name: &HeaderName, operation: &Operation) -> Value {
         name if *name == LAST_EVENT_ID => (
             "Last-Event-ID",
             position(),
-            "Resume after the event with this id. Takes precedence over `after`.",
+            "Resume after the event with this id. Takes precedence over a starting point in the query.",
         ),
         name if *name == IDEMPOTENCY_KEY => (
             "Idempotency-Key",
@@ -155,12 +155,13 @@ pub(super) fn response_header(name: &HeaderName) -> (&'static str, Value) {
         name if *name == X_LATE => (
             "X-Quorate-Late",
             json!({"type": "integer", "minimum": 1}),
-            "The number of ids whose deliveries were no longer in flight. Absent if there are none.",
+            "The number of deliveries in the request that were no longer waiting for an acknowledgement. Absent if \
+             there are none.",
         ),
         name if *name == X_FILES_LOST => (
             "X-Quorate-Files-Lost",
             json!({"type": "integer", "minimum": 0}),
-            "The number of uploaded files that were lost, in all pieces served so far.",
+            "The number of uploaded files found to be lost, over all pieces of this backup served so far.",
         ),
         name if *name == X_SHA256 => (
             "X-Quorate-Sha256",

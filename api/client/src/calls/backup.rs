@@ -34,7 +34,7 @@ pub struct Backup {
     pub check: Option<BackupCheck>,
 }
 
-/// How far a node has checked a backup. It discards a backup that fails the check.
+/// The progress of a backup's integrity check. The node discards a backup that fails the check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct BackupCheck {

@@ -30,7 +30,7 @@ pub struct Backups {
     pub schedule: Option<BackupSchedule>,
 }
 
-/// The schedule, and how far the work is.
+/// The schedule of backups, and their progress.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct BackupSchedule {
@@ -42,7 +42,7 @@ pub struct BackupSchedule {
     pub since: String,
     /// True after a restore or a recovery, until the schedule is set again.
     pub paused: bool,
-    /// The node that does the work.
+    /// The node that makes the backups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<u64>,
     /// The newest time that can be restored. Absent if none is known.
@@ -52,7 +52,7 @@ pub struct BackupSchedule {
     /// The age of `restorable_until`, by the cluster's clock.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restorable_age_ms: Option<u64>,
-    /// When the newest base was taken.
+    /// When the newest base (a copy of the whole state) was taken.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Time")]
     pub base_at: Option<String>,
@@ -86,7 +86,7 @@ impl Client {
         self.call(SCHEDULE_BACKUPS, [])?.json(schedule).await
     }
 
-    /// Ends the schedule. The backups stay at their place. Root only.
+    /// Ends the schedule. Existing backups are not deleted. Root only.
     pub async fn unschedule_backups(&self) -> Result<(), Error> {
         self.call(UNSCHEDULE_BACKUPS, [])?.await
     }

@@ -58,7 +58,8 @@ pub struct ClusterNode {
     /// The version of the node's program. Absent if the node is unreachable or older than version 0.2.0.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub build_version: Option<String>,
-    /// The hash of the commit that the node's program was built from, or `unknown`. It comes with `build_version`.
+    /// The hash of the commit that the node's program was built from, or `unknown`. It is present when `build_version`
+    /// is.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub build_commit: Option<String>,
     /// The highest cluster version that the node supports. Absent if it is unreachable, and in the answers of nodes

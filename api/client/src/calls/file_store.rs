@@ -11,7 +11,7 @@ use crate::error::Error;
 pub struct FileStore {
     /// `nodes`, or `s3://BUCKET/PREFIX`.
     pub store: String,
-    /// Whether older files are still on their way there.
+    /// Whether existing files are still being moved to `store`.
     pub moving: bool,
     /// How far the move is, what holds it up, or which files are elsewhere.
     #[serde(skip_serializing_if = "Option::is_none")]

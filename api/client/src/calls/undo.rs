@@ -68,7 +68,8 @@ pub struct Undo {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NewUndo {
-    /// How long a deletion can be undone, also an earlier one. With 0, deletions are final at once.
+    /// How long a deletion can be undone. This also applies to earlier deletions that are not final yet. With 0,
+    /// deletions are final at once.
     pub within_ms: u64,
 }
 

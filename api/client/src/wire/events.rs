@@ -168,7 +168,8 @@ pub struct ReadEvent {
     pub mentions: u64,
     pub thread_unread: u64,
     pub thread_mentions: u64,
-    /// The number of read messages in which an edit has since mentioned the caller. A read receipt clears it.
+    /// The number of messages that were edited to mention the caller after the caller had read them. A read receipt
+    /// clears it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub edit_mentions: Option<u64>,
     /// The caller's notification level for this room, if one is set. `muted` overrides it.

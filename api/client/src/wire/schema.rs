@@ -112,12 +112,12 @@ words! {
     Rev { "type": "integer", "minimum": 0, "maximum": NUMBER_MAX, "examples": [42] }
     /// A JSON Web Token (RFC 7519) from an issuer that the nodes are configured to trust.
     Jwt { "type": "string", "minLength": 1, "maxLength": 16384, "examples": ["eyJhbGciOiJIUzI1NiJ9.e30.c2ln"] }
-    /// A system that signs users in, as named by the `iss` claim of its tokens.
+    /// A system that signs users in, as named by the `iss` claim of its tokens: 1 to 512 bytes.
     Issuer {
         "type": "string", "minLength": 1, "maxLength": 512, "pattern": LABEL_PATTERN,
         "examples": ["https://login.example.org"]
     }
-    /// A user's id at an issuer, as given by the `sub` claim of its tokens.
+    /// A user's id at an issuer, as given by the `sub` claim of its tokens: 1 to 255 bytes.
     Subject { "type": "string", "minLength": 1, "maxLength": 255, "pattern": LABEL_PATTERN, "examples": ["248289761001"] }
     /// A label for a session, such as a device name: 1 to 128 bytes without control characters.
     Device {

@@ -54,7 +54,7 @@ pub enum ClientFrame<'a> {
     Append(SocketAppend<'a>),
 }
 
-/// A frame that a client can send to a cluster of version 4.
+/// The frames that a client can send at cluster version 4 and later.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum SocketFrame<'a> {
@@ -222,7 +222,7 @@ impl SocketAppended {
     }
 }
 
-/// A frame that a node of a cluster of version 4 can send.
+/// The frames that a node can send at cluster version 4 and later.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum SocketNews {
@@ -235,7 +235,7 @@ pub enum SocketNews {
 pub enum SocketFeed {
     /// Confirms a `follow`. The events start after `position`.
     Following { id: String, position: String },
-    /// An event of the feed, as in [`super::Sync`].
+    /// An event of the feed, as `GET /v1/sync` returns it.
     Event {
         event: String,
         position: String,

@@ -26,7 +26,7 @@ const ID: Parameter = Parameter::optional(
 const USER: Parameter = Parameter::optional(
     "user",
     || json!({"type": "string"}),
-    "List only the last erasure of a user who had this name. It takes the place of `id`.",
+    "List only the last erasure of a user who had this name. Use it instead of `id`.",
 );
 
 pub(super) fn routes(table: Table) -> Table {

@@ -20,7 +20,7 @@ use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::routes::Table;
 
-/// Exactly one of a second factor's code, a passkey's answer, and the password of a user without a second factor.
+/// Proof of who the caller is. Set exactly one field. `password` is only for users without a second factor.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[schemars(extend("minProperties" = 1, "maxProperties" = 1))]
@@ -46,39 +46,45 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::REMOVE_FACTORS, "Remove all second factors of a user")
-                .description("For the user, admins and root. It needs a confirmed session.")
+                .description(
+                    "For the user, admins and root. The request needs a confirmed session (see `confirmSession`).",
+                )
                 .errors(&[Code::Conflict]),
             async |call: Call| remove(&call, Some(call.name("user")?), Factor::All).await,
         )
         .add(
             Operation::ephemeral(wire::BEGIN_TOTP, "Get a secret for an authenticator app")
                 .errors(&[Code::Conflict])
-                .description("It needs a confirmed session, and stores nothing."),
+                .description("The request needs a confirmed session (see `confirmSession`), and stores nothing."),
             begin_totp,
         )
         .add(
             Operation::new(wire::PUT_TOTP, "Make an authenticator app the caller's second factor")
-                .description("It replaces an earlier app, and needs a confirmed session.")
+                .description("It replaces an earlier app, and needs a confirmed session (see `confirmSession`).")
                 .without_idempotency_key()
                 .errors(&[Code::Conflict, Code::Invalid]),
             put_totp,
         )
         .add(
             Operation::new(wire::REMOVE_TOTP, "Remove the caller's authenticator app")
-                .description("It needs a confirmed session.")
+                .description("The request needs a confirmed session (see `confirmSession`).")
                 .errors(&[Code::NotFound, Code::Conflict]),
             async |call: Call| remove(&call, None, Factor::Totp).await,
         )
         .add(
             Operation::new(wire::REPLACE_RECOVERY_CODES, "Replace the caller's recovery codes")
-                .description("It needs a confirmed session.")
+                .description("The request needs a confirmed session (see `confirmSession`).")
                 .without_idempotency_key()
                 .errors(&[Code::NotFound, Code::Conflict]),
             replace_codes,
         )
         .add(
             Operation::new(wire::CONFIRM_SESSION, "Confirm the session for five minutes")
-                .description("Send it after a refusal whose `cause` is `confirmation`. A wrong code gets 403.")
+                .description(
+                    "The caller proves again who they are, with a second factor or else the password. Do this after \
+                     an error whose `cause` is `confirmation`, then repeat the refused request. A wrong code gets \
+                     403.",
+                )
                 .without_idempotency_key()
                 .body_schema::<Confirmation>()
                 .errors(&[Code::NotFound, Code::Conflict]),

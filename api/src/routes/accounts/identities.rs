@@ -22,12 +22,12 @@ use crate::routes::Table;
 
 const ISSUER: Parameter = Parameter::required(
     "issuer",
-    || json!({"type": "string", "minLength": 1, "maxLength": 512}),
+    || json!({"type": "string", "minLength": 1, "maxLength": 512, "description": "The limit is in bytes."}),
     "The `iss` claim of the identity's JWTs.",
 );
 const SUBJECT: Parameter = Parameter::required(
     "subject",
-    || json!({"type": "string", "minLength": 1, "maxLength": 255}),
+    || json!({"type": "string", "minLength": 1, "maxLength": 255, "description": "The limit is in bytes."}),
     "The `sub` claim of the identity's JWTs.",
 );
 
@@ -44,7 +44,7 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::new(wire::ADD_IDENTITY, "Link an external identity to a user")
                 .description(
                     "Users prove the identity with a JWT. Admins and root may give the issuer and subject instead. \
-                     It needs a confirmed session.",
+                     The request needs a confirmed session (see `confirmSession`).",
                 )
                 .errors(&[Kind::from(Code::Forbidden), Code::Conflict.into(), Kind::NotReady])
                 .also_in_transactions(),
@@ -52,7 +52,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::REMOVE_IDENTITY, "Unlink an external identity from a user")
-                .description("The user's sessions stay valid. Your own identity needs a confirmed session.")
+                .description(
+                    "The user's sessions stay valid. To unlink your own identity, you need a confirmed session (see \
+                     `confirmSession`).",
+                )
                 .query(&[ISSUER, SUBJECT])
                 .errors(&[Code::Forbidden, Code::Conflict])
                 .also_in_transactions(),
@@ -61,8 +64,9 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::MARK_IMPORTED, "Mark an account as made by an import")
                 .description(
-                    "For admins and root. An issuer with `link_imported` then gives the account to the first person \
-                     with this verified address, if the account has that address and no way to sign in.",
+                    "For admins and root. The account goes to the first person who signs in with this verified \
+                     e-mail address through an issuer that has `link_imported`. The account must still have that \
+                     address, and no other way to sign in.",
                 )
                 .errors(&[Code::Forbidden, Code::Conflict])
                 .also_in_transactions(),

@@ -41,7 +41,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::MAIL_INVITE_LINK, "Send an invite link by e-mail")
-                .description("Only admins get `already_exists`, if the address has an account that no link opens.")
+                .description(
+                    "Admins get `already_exists` if the address belongs to an account that the invited person \
+                     cannot take over. Other callers are not told.",
+                )
                 .errors(&CREATION_ERRORS)
                 .errors(&[Code::AlreadyExists]),
             mail,
@@ -59,13 +62,16 @@ pub(super) fn routes(table: Table) -> Table {
             revoke,
         )
         .add(
-            Operation::new(wire::LIST_WAITING_PEOPLE, "List imported people who cannot sign in")
-                .description("For admins and root. It returns up to 4000 who have no open invitation."),
+            Operation::new(wire::LIST_WAITING_PEOPLE, "List imported people who cannot sign in").description(
+                "For admins and root. Returns up to 4000 people, and leaves out those who have an open invitation.",
+            ),
             waiting,
         )
         .add(
             Operation::ephemeral(wire::PREVIEW_INVITE_LINK, "Show what an invite link gives")
-                .description("Needs no sign-in, and does not use the link. A link that does not work gets 404.")
+                .description(
+                    "Needs no sign-in, and does not count as a use of the link. A link that does not work gets 404.",
+                )
                 .rate(RatePolicy::SignIn)
                 .errors(&[Code::NotFound]),
             preview,
@@ -80,7 +86,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::ACCEPT_INVITE_LINK, "Join the rooms of an invite link")
-                .description("The caller's role stays. It counts as a use only if the caller joins a room.")
+                .description(
+                    "The caller's role does not change. The request counts towards the link's `uses_max` only if the \
+                     caller joins a room.",
+                )
                 .errors(&[Code::NotFound, Code::Conflict]),
             accept,
         )

@@ -21,7 +21,7 @@ use crate::routes::Table;
 
 const DIGEST_AFTER_MS: u64 = 15 * 60 * 1000;
 const REFUSALS: &[Code] = &[Code::Forbidden, Code::Conflict];
-const TOKEN: &str = "The token of a digest.";
+const TOKEN: &str = "The token from the unsubscribe link in a digest mail.";
 
 quorate_client::endpoints! {
     OPEN_UNSUBSCRIBE: GET "/v1/mail/unsubscribe/{token}";
@@ -48,8 +48,9 @@ pub(super) fn routes(table: Table) -> Table {
             put_server,
         )
         .add(
-            repeatable(Operation::new(wire::DELETE_MAIL_SERVER, "Turn e-mail off"))
-                .description("For admins and root. Drops unsent mails, and ends the links of sent ones."),
+            repeatable(Operation::new(wire::DELETE_MAIL_SERVER, "Turn e-mail off")).description(
+                "For admins and root. Drops unsent mails, and invalidates the links in mails that were already sent.",
+            ),
             delete_server,
         )
         .add(
@@ -68,10 +69,13 @@ pub(super) fn routes(table: Table) -> Table {
             request_reset,
         )
         .add(
-            repeatable(Operation::new(wire::UNSUBSCRIBE, "Stop digests with the link of one"))
-                .description("Needs no sign-in, and ignores the body (RFC 8058).")
-                .segment::<String>("token", TOKEN)
-                .rate(RatePolicy::SignIn),
+            repeatable(Operation::new(
+                wire::UNSUBSCRIBE,
+                "Unsubscribe from digests (mails about unread messages)",
+            ))
+            .description("Needs no sign-in, and ignores the body (RFC 8058).")
+            .segment::<String>("token", TOKEN)
+            .rate(RatePolicy::SignIn),
             unsubscribe,
         )
         .add(

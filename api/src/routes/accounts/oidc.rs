@@ -19,8 +19,9 @@ use crate::routes::Table;
 
 const RETURN_TO: Parameter = Parameter::optional(
     "return_to",
-    || json!({"type": "string", "maxLength": RETURN_TO_BYTES_MAX}),
-    "The app's page, at a node, at `--public-url` or at a `--cors-origin`. Defaults to the cluster's own page.",
+    || json!({"type": "string", "maxLength": RETURN_TO_BYTES_MAX, "description": "The limit is in bytes."}),
+    "The page to which the browser returns after the sign-in. Its origin must be a node, `--public-url` or a \
+     `--cors-origin`. Defaults to the cluster's own page.",
 );
 const CHALLENGE: Parameter = Parameter::optional(
     "challenge",
@@ -44,19 +45,25 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::navigation(BEGIN_SIGN_IN, "Send a browser to an OpenID Connect provider")
-                .description("The browser must open it at `--public-url`, because it gets a cookie for the callback.")
+                .description(
+                    "The browser must open this route at `--public-url`, because the response sets a cookie that the \
+                     callback needs.",
+                )
                 .segment::<String>("issuer", ISSUER)
                 .query(&[RETURN_TO, CHALLENGE]),
             begin,
         )
         .add(
-            Operation::navigation(FINISH_SIGN_IN, "Take a browser back from a provider")
-                .description(
-                    "The redirect URI to register at the provider. It sends the browser to `return_to` with \
-                     `#quorate_ticket=…`. `POST /v1/sessions` exchanges the ticket for a session, or says why the \
-                     sign-in failed. Providers add their own query parameters, so unknown ones are ignored.",
-                )
-                .segment::<String>("issuer", ISSUER),
+            Operation::navigation(
+                FINISH_SIGN_IN,
+                "Receive a browser that returns from an OpenID Connect provider",
+            )
+            .description(
+                "The redirect URI to register at the provider. It sends the browser to `return_to` with \
+                 `#quorate_ticket=…`. `POST /v1/sessions` exchanges the ticket for a session, or says why the \
+                 sign-in failed. Providers add their own query parameters, so unknown ones are ignored.",
+            )
+            .segment::<String>("issuer", ISSUER),
             callback,
         )
         .add(

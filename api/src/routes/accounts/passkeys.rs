@@ -83,7 +83,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::ephemeral(BEGIN_PASSKEY, "Get a challenge for a new passkey")
                 .errors(&[Code::Conflict])
-                .description("It needs a confirmed session."),
+                .description("The request needs a confirmed session (see `confirmSession`)."),
             begin_registration,
         )
         .add(
@@ -95,7 +95,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(Operation::new(LIST_PASSKEYS, "List the caller's passkeys"), list)
         .add(
             Operation::new(wire::REMOVE_PASSKEY, "Remove one of the caller's passkeys")
-                .description("It needs a confirmed session.")
+                .description("The request needs a confirmed session (see `confirmSession`).")
                 .segment::<u64>("id", "The passkey's number.")
                 .errors(&[Code::Conflict]),
             async |call: Call| factors::remove(&call, None, Factor::Passkey(Revision(call.seq("id")?.0))).await,

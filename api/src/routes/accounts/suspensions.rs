@@ -22,7 +22,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::SUSPEND_USER, "Suspend a user")
                 .description(
-                    "For admins. Nothing acts in the user's name until the suspension ends, and the user's locks end.",
+                    "For admins. Nothing can be done as this user until the suspension ends. The user's locks are \
+                     released.",
                 )
                 .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid]),
             put,

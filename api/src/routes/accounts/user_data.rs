@@ -18,10 +18,7 @@ pub(super) fn routes(table: Table) -> Table {
     const KEY: &str = "The key of the value, percent-encoded.";
     table
         .section("Private data")
-        .add(
-            Operation::new(wire::LIST_DATA, "List the caller's data keys"),
-            list,
-        )
+        .add(Operation::new(wire::LIST_DATA, "List the caller's data keys"), list)
         .add(
             Operation::new(wire::GET_DATA, "Read a private value")
                 .segment::<wire::schema::Name>("name", KEY)
@@ -31,7 +28,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::PUT_DATA, "Store a private value")
                 .description(
-                    "Any JSON except null, up to 64 KiB. Each user has 100 keys and 1 MiB. Admins see it only in an export.",
+                    "Any JSON except null, up to 64 KiB. Each user can store 100 values and 1 MiB in total. Admins \
+                     see the values only in an export of the user.",
                 )
                 .segment::<wire::schema::Name>("name", KEY)
                 .errors(&[Code::Conflict])

@@ -62,8 +62,8 @@ const SEARCH_TEXT: Parameter = Parameter::optional(
 const ERASE: Parameter = Parameter::optional(
     "erase",
     || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
-    "If `true`, also remove all that the user made, and the name everywhere. For admins. The response is 202, and \
-     `listErasures` shows the progress.",
+    "If `true`, also erase the user's content and name. docs/api/erasure.md lists what stays. For admins. The \
+     response is 202, and `listErasures` shows the progress.",
 );
 const ERASED_ID: Parameter = Parameter::optional(
     "id",

@@ -48,8 +48,8 @@ pub(super) fn routes(table: Table) -> Table {
                 "Create a group, or replace its settings",
             ))
             .description(
-                "For admins and services, and for a bot with the group's name. `position` moves an existing group and \
-                 drops its pending deliveries.",
+                "For admins and services, and for a bot whose user name is the group's name. `position` moves an \
+                 existing group and drops its pending deliveries.",
             )
             .optional_body()
             .volatile_entity()
@@ -78,7 +78,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             of_deliveries(Operation::new(wire::ACK, "Acknowledge deliveries"))
-                .description("Safe to repeat. Deliveries that are not in flight are counted in `X-Quorate-Late`.")
+                .description(
+                    "Safe to repeat. `X-Quorate-Late` counts the deliveries that were no longer waiting for an \
+                     acknowledgement.",
+                )
                 .without_idempotency_key()
                 .no_content_with(X_LATE),
             deliveries::ack,
@@ -88,7 +91,9 @@ pub(super) fn routes(table: Table) -> Table {
                 wire::EXTEND_DELIVERIES,
                 "Ask for more time for deliveries",
             ))
-            .description("Safe to repeat. It also holds for the member's other deliveries from the same rooms.")
+            .description(
+                "Safe to repeat. The extension also applies to this consumer's other deliveries from the same rooms.",
+            )
             .without_idempotency_key(),
             deliveries::extend,
         )

@@ -43,7 +43,7 @@ const FORCE: Parameter = Parameter::optional(
 );
 const REASON: Parameter = Parameter::optional(
     "reason",
-    || json!({"type": "string", "minLength": 1, "maxLength": 256}),
+    || json!({"type": "string", "minLength": 1, "maxLength": 256, "description": "The limit is in bytes."}),
     "The reason for breaking the lock. It is reported to the holders.",
 );
 const LIST: List = List('l');

@@ -22,7 +22,7 @@ const PREFIX: Parameter = Parameter {
     occurrence: Occurrence::MayBeEmpty,
     ..Parameter::optional(
         "prefix",
-        || json!({"type": "string", "maxLength": KEY_BYTES_MAX}),
+        || json!({"type": "string", "maxLength": KEY_BYTES_MAX, "description": "The limit is in bytes."}),
         "Only the keys that begin with this prefix.",
     )
 };

@@ -16,7 +16,7 @@ use crate::routes::Table;
 const ROOM: Parameter = Parameter::required(
     "room",
     || json!({"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}),
-    "The room in whose call the caller is.",
+    "The room whose call you have joined.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -33,8 +33,9 @@ pub(super) fn routes(table: Table) -> Table {
             get,
         )
         .add(
-            unkeyed(Operation::new(wire::JOIN_CALL, "Join a call"))
-                .description("Replaces the caller's other device, if that is in the call. Safe to repeat."),
+            unkeyed(Operation::new(wire::JOIN_CALL, "Join a call")).description(
+                "If you are already in the call on another device, this device replaces it. Safe to repeat.",
+            ),
             |call| join(call, false),
         )
         .add(

@@ -39,8 +39,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::BLOCK, "Block a user")
                 .description(
-                    "A blocked user cannot send the caller direct messages, invitations or mentions. They can change \
-                     nothing in their direct rooms, and do not see the caller's presence.",
+                    "A blocked user cannot send the caller direct messages, invitations or mentions. They cannot \
+                     write in their direct room with the caller, and do not see the caller's presence.",
                 )
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),

@@ -24,7 +24,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::PIN_MESSAGE, "Pin a message")
-                .description("For the room's owners and moderators. Redacting a message also unpins it.")
+                .description(
+                    "For the room's owners and moderators. In a room that a Matrix client created, the power levels \
+                     decide instead. Redacting a message also unpins it.",
+                )
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),
             pin,

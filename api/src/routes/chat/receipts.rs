@@ -59,7 +59,7 @@ pub(super) fn routes(table: Table) -> Table {
             mark,
         )
         .add(
-            Operation::new(wire::UNMARK_UNREAD, "Remove the caller's mark as unread").errors(&[Code::Conflict]),
+            Operation::new(wire::UNMARK_UNREAD, "Undo marking a room as unread").errors(&[Code::Conflict]),
             unmark,
         )
 }

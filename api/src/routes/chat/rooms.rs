@@ -44,14 +44,16 @@ const SEARCH_TEXT: Parameter = Parameter::optional(
     "q",
     || json!({"type": "string", "maxLength": 256}),
     "Only rooms for which each of these words begins a word of their name or title. Case and accents are ignored. \
-     With `public=true`, any part of the name or title matches too. A short page may have a `next_cursor`.",
+     With `public=true`, any part of the name or title matches too. Continue while there is a `next_cursor`, even if \
+     a page is not full.",
 );
 const ATTRIBUTE_CHARS_MAX: usize = 1024;
 const ATTRIBUTE: Parameter = Parameter::optional(
     "attribute",
     attribute_schema,
     "`KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. For admins, it \
-     searches all rooms unless `all=false` is given. A short page may have a `next_cursor`.",
+     searches all rooms unless `all=false` is given. Continue while there is a `next_cursor`, even if a page is not \
+     full.",
 );
 
 pub(super) fn routes(table: Table) -> Table {

@@ -24,15 +24,16 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::ephemeral(wire::APPEND, "Append to a streaming message")
                 .errors(&[Code::Conflict])
                 .description(
-                    "For the sender. Safe to repeat. Send the next append from `received`, and finish the message with \
-                     `editMessage`.",
+                    "For the sender. Safe to repeat. Use `received` from the response as the next `offset`, and \
+                     finish the message with `editMessage`.",
                 ),
             append,
         )
         .add(
             Operation::new(wire::STOP_STREAMING, "Ask the writer of a streaming message to stop")
                 .description(
-                    "The writer learns of it with its next append. Does nothing if the message is not streaming.",
+                    "The response to the writer's next append has `stop: true`. Does nothing if the message is not \
+                     streaming.",
                 )
                 .errors(&[Code::Conflict]),
             stop,

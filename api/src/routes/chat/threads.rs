@@ -52,7 +52,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::FOLLOW_THREAD, "Follow a thread")
                 .description(
-                    "Its replies then notify the caller and count in `thread_unread`. The message needs no reply yet.",
+                    "Its replies then notify the caller and count in `thread_unread`. You can follow a message that \
+                     has no replies yet.",
                 )
                 .errors(&[Code::Conflict]),
             follow,

@@ -45,8 +45,8 @@ const ROOM: Parameter = Parameter::optional(
 const ATTRIBUTE: Parameter = Parameter::optional(
     "attribute",
     attribute_schema,
-    "`KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean, and no invitations. \
-     A short page may have a `next_cursor`.",
+    "`KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. Invitations are left \
+     out. Continue while there is a `next_cursor`, even if a page is not full.",
 );
 const POSITION: Parameter = Parameter::optional(
     "position",

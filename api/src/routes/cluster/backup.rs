@@ -38,11 +38,14 @@ pub(super) fn routes(table: Table) -> Table {
             begin,
         )
         .add(
-            Operation::new(wire::GET_BACKUP_CHECK, "Show how far a backup is checked")
-                .description("Ask the node that started the backup. Keep a backup only once its check has finished.")
-                .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
-                .without_min_position()
-                .admin(),
+            Operation::new(
+                wire::GET_BACKUP_CHECK,
+                "Show the progress of a backup's integrity check",
+            )
+            .description("Ask the node that started the backup. Keep a backup only once its check has finished.")
+            .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
+            .without_min_position()
+            .admin(),
             check,
         )
         .add(

@@ -21,7 +21,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::SCHEDULE_BACKUPS, "Make the cluster back itself up")
                 .description(
-                    "For root. Every voter that answers must reach the place, and have the same `--backup-key-file`.",
+                    "For root. Every voter that answers must be able to reach the directory or bucket in `place`, \
+                     and have the same `--backup-key-file`.",
                 )
                 .unconditional()
                 .class(Class::Admin)
@@ -30,7 +31,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::UNSCHEDULE_BACKUPS, "End the schedule of backups")
-                .description("For root. The backups stay at their place.")
+                .description("For root. Existing backups are not deleted.")
                 .unconditional()
                 .class(Class::Admin)
                 .errors(&[Code::Forbidden, Code::Conflict]),

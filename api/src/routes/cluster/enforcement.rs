@@ -23,11 +23,14 @@ pub(super) fn routes(table: Table) -> Table {
             get,
         )
         .add(
-            Operation::new(wire::SET_AUTH_RULE, "Allow nodes without accounts, or take that back")
-                .description("For admins and root. A node without accounts treats everybody as root.")
-                .unconditional()
-                .class(Class::Admin)
-                .errors(&[Code::Forbidden, Code::Conflict]),
+            Operation::new(
+                wire::SET_AUTH_RULE,
+                "Allow or forbid nodes that run without `--auth on`",
+            )
+            .description("For admins and root. A node without accounts treats everybody as root.")
+            .unconditional()
+            .class(Class::Admin)
+            .errors(&[Code::Forbidden, Code::Conflict]),
             put,
         )
 }

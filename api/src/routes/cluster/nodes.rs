@@ -32,7 +32,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::PROMOTE_REPLICA, "Start making a read replica a voter")
-                .description("Refused unless the replica is up to date, has all files and is near the leader.")
+                .description(
+                    "Refused unless the replica is up to date, has all uploaded files and has a short round-trip \
+                     time to the leader.",
+                )
                 .optional_body()
                 .admin()
                 .responds(202),
@@ -40,7 +43,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::REFILL_NODE, "Start replacing a node's state")
-                .description("The node goes into quarantine, and gets the state of the leader or of `from`.")
+                .description(
+                    "The node stops serving its own data (quarantine), and gets a copy from the leader or from the \
+                     node in `from`.",
+                )
                 .optional_body()
                 .admin()
                 .without_redirect()
@@ -49,7 +55,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::SKIP_COMMAND, "Skip a command that cannot be applied")
-                .description("For root. The cluster waits for this if the command may have been acknowledged.")
+                .description(
+                    "For root. If the command may have been acknowledged to a client, the cluster does not skip it \
+                     by itself, but waits for this request.",
+                )
                 .admin()
                 .without_redirect(),
             skip,

@@ -8,7 +8,8 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::wire::{SIGN_IN, present, schema};
 
-/// A request to sign in with a JSON Web Token. It may gain fields, so create it with [`JwtSession::new`].
+/// A request to sign in with a JSON Web Token. In Rust, create it with `JwtSession::new`, because later versions may
+/// add fields.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
@@ -112,7 +113,7 @@ impl TryFrom<AnyIdentity> for NewIdentity {
     }
 }
 
-/// Says for whom an import has made an account.
+/// Identifies the person for whom an import created an account.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]

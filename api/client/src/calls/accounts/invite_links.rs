@@ -8,7 +8,7 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::wire::{present, schema, secret_debug, string_enum};
 
-/// What the account of an invited person becomes.
+/// The role of the account that an invited person creates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "String")]
 #[schemars(!try_from)]
@@ -77,7 +77,7 @@ pub struct InviteLink {
     pub id: u64,
     /// The user who made it, or `root`.
     pub by: String,
-    /// The address to which it was sent.
+    /// The e-mail address to which the link was sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
     pub role: InviteRole,
@@ -109,18 +109,19 @@ pub struct InviteToken {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct InvitePreview {
-    /// The display name of its maker. Absent for root.
+    /// The display name of the link's creator. Absent for root.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
     pub role: InviteRole,
     pub rooms: Vec<String>,
-    /// The address to which it was sent.
+    /// The e-mail address to which the link was sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
-    /// The imported account that it opens. The sign-up must name this user.
+    /// The imported account that the invited person takes over. The sign-up must name this user.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
-    /// Whether the address belongs to an account that the link does not open. Its owner signs in and accepts the link.
+    /// Whether the invited address already has an account in use. If so, its owner signs in and accepts the link
+    /// instead of signing up.
     pub has_account: bool,
     pub password_chars_min: u32,
 }
@@ -134,7 +135,7 @@ pub struct InviteSignUp {
     pub user: String,
     #[schemars(with = "schema::Password")]
     pub password: String,
-    /// An imported account keeps its own.
+    /// Ignored for an imported account, which keeps its display name.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::DisplayName")]
     pub display_name: Option<String>,

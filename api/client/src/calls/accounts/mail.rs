@@ -36,7 +36,7 @@ pub struct NewMailServer {
     pub password: Option<String>,
     /// The sender, such as `Chat <chat@example.org>`.
     pub sender: String,
-    /// The address of the page, to which links lead.
+    /// The URL of the chat page. Links in mails lead there.
     pub base_url: String,
     /// How long a message stays unread before it causes a digest: 15 minutes by default, a day at most. 0 turns digests off.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
@@ -145,7 +145,8 @@ impl Client {
         self.call(PUT_MAIL_SERVER, [])?.json(server).await
     }
 
-    /// Turns e-mail off. This drops unsent mails, and ends the links of sent ones. Admins only.
+    /// Turns e-mail off. This drops unsent mails, and invalidates the links in mails that were already sent. Admins
+    /// only.
     pub async fn delete_mail_server(&self) -> Result<(), Error> {
         self.call(DELETE_MAIL_SERVER, [])?.await
     }

@@ -29,12 +29,13 @@ pub struct PushTarget {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Phone")]
     pub phone: Option<Phone>,
-    /// Signs the requests to `url` as those of hooks are signed: `whsec_` and 24 to 64 random bytes in base64.
+    /// The secret that signs the requests to `url`, in the same way as for hooks: `whsec_` and 24 to 64 random bytes in
+    /// base64.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     pub secret: Option<String>,
     /// Whether `url` belongs to one user at a time, as a phone's does. The device is then paused when another user
-    /// registers the same URL. That always holds for `web_push` and `phone`.
+    /// registers the same URL. Devices with `web_push` or `phone` are always exclusive.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub exclusive: bool,
     /// Whether a notification is sent again if it may not have arrived. A repetition has the same `id`. By default, a

@@ -16,7 +16,7 @@ pub struct Phone {
     pub app: String,
     /// The registration token of Firebase, or Apple's device token in hexadecimal.
     pub token: String,
-    /// The token of Apple's PushKit, which then gets the calls that ring.
+    /// The token of Apple's PushKit, to which notifications of incoming calls are sent.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     pub voip_token: Option<String>,
@@ -43,11 +43,11 @@ pub struct NewPushApp {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "AppleCredentials")]
     pub apple: Option<AppleCredentials>,
-    /// Replaces the address of the service. The server must speak HTTP/2.
+    /// A URL to use instead of Firebase's or Apple's. The server must speak HTTP/2.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     pub url: Option<String>,
-    /// Whether to keep the text, the room's title and the file's name from the service.
+    /// Whether to leave the text, the room's title and the file's name out of what Firebase or Apple receives.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hide_text: bool,
 }
@@ -131,7 +131,7 @@ pub struct PushTest {
 pub struct PushTestResult {
     /// Whether the service has accepted the notification.
     pub accepted: bool,
-    /// Why it has not, and what to check.
+    /// Why the notification was not accepted, and what to check.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     pub reason: Option<String>,

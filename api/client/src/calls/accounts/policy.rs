@@ -7,7 +7,7 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::wire::{schema, string_enum};
 
-/// What users and guests may do. Admins and services are free of it.
+/// What users and guests may do. These rights do not limit admins and services.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Policy {
@@ -18,19 +18,21 @@ pub struct Policy {
     pub guests: Rights,
     /// The number of characters in the shortest new password.
     pub password_chars_min: u32,
-    /// Whether users show their password before they change it, or add another way to sign in.
+    /// Whether users must enter their password again before they change it or add another way to sign in.
     pub confirm_password: bool,
     /// Whether a user who signs in through an issuer may add a password, a second factor or a key.
     pub issuer_passwords: bool,
     /// Whether an admin's session has only a user's rights if it began with a password alone.
     pub admin_second_factor: bool,
-    /// Whether users of an app cannot add a way to sign in, and what an admin has set for others ends with that role.
+    /// Whether stricter rules for ending access apply. For example, when an admin is dismissed, the passwords,
+    /// identities and roles that this admin set for others are removed. See docs/api/policy.md.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub strict_grants: bool,
     /// Whether a node that has had no leader for 8 s refuses the reads of users, and ends its streams.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub require_leader: bool,
-    /// Whether a redaction also removes `kind` and `client_id`, and no refusal is stored under an idempotency key.
+    /// Whether less is kept of deleted data. For example, a redacted message loses a custom `kind`, and its `client_id`
+    /// becomes a hash. See docs/api/policy.md.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub strict_deletion: bool,
     /// The issuers whose tokens create guests.

@@ -20,7 +20,7 @@ pub struct SignInMethods {
     /// The origin at which people reach the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub public_url: Option<String>,
-    /// The domain at which, and below which, pages can use passkeys. It is absent if the cluster has no passkeys.
+    /// Pages on this domain and its subdomains can use passkeys. It is absent if the cluster has no passkeys.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub passkey_domain: Option<String>,
     pub issuers: Vec<SignInIssuer>,

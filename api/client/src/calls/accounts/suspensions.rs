@@ -7,7 +7,7 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::wire::{present, schema};
 
-/// The terms of a suspension. It may gain fields, so start from the default value.
+/// The terms of a suspension. In Rust, start from `Default::default()`, because later versions may add fields.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]

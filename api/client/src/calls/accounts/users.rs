@@ -46,7 +46,7 @@ pub struct User {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<schema::Avatar>")]
     pub avatar: Option<String>,
-    /// Whether the policy's rights of guests apply. It is absent if they do not.
+    /// True if the user is a guest, and so has the rights that the policy gives to guests. Absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub guest: bool,
     /// Whether an admin has marked the user as a bot. It is absent otherwise.
@@ -91,7 +91,7 @@ pub struct Me {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub session: Option<u64>,
     pub role: UserRole,
-    /// Whether the policy's rights of guests apply. It is absent if they do not.
+    /// True if the user is a guest, and so has the rights that the policy gives to guests. Absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub guest: bool,
 }

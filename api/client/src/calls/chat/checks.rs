@@ -21,7 +21,7 @@ pub enum OnFailure {
 
 string_enum!(OnFailure { "allow" => Allow, "refuse" => Refuse });
 
-/// The settings of a check. It may gain fields, so start from the default value.
+/// The settings of a check. In Rust, start from `Default::default()`, because later versions may add fields.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]

@@ -27,7 +27,7 @@ pub struct MentionList {
     pub next_cursor: Option<String>,
 }
 
-/// Whom some names mean in a room.
+/// The members of a room that the requested names refer to.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct MentionLookup {
@@ -35,9 +35,9 @@ pub struct MentionLookup {
     pub mentions: Vec<String>,
     /// Up to 500 members, for the message's attribute `mention_ids`. Empty if the caller cannot use it.
     pub mention_ids: Vec<u64>,
-    /// Whether a mention that an edit adds notifies. That needs cluster version 6.
+    /// Whether users are notified when an edit adds a mention of them. That needs cluster version 6.
     pub edits_notify: bool,
-    /// The number of further members who are meant.
+    /// The number of matching members who fit into neither `mentions` nor `mention_ids`.
     pub omitted: u64,
     /// The members of the groups who are not in the room.
     pub absent: Vec<String>,
@@ -45,7 +45,7 @@ pub struct MentionLookup {
     pub unknown: Vec<String>,
 }
 
-/// Users whom one name mentions together.
+/// A named group of users who can be mentioned together.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct UserGroup {

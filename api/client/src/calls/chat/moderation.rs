@@ -7,7 +7,7 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::wire::{Message, RoomKind, present, schema};
 
-/// The duration and reason of a ban. It may gain fields, so start from the default value.
+/// The duration and reason of a ban. In Rust, start from `Default::default()`, because later versions may add fields.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
@@ -79,8 +79,8 @@ pub struct InvitedList {
     pub invited: Vec<Invited>,
 }
 
-/// A request to redact one user's messages in a room. Set either `sender` or `sender_id`. It may gain fields, so start
-/// from the default value.
+/// A request to redact one user's messages in a room. Set either `sender` or `sender_id`. In Rust, start from
+/// `Default::default()`, because later versions may add fields.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]

@@ -42,7 +42,8 @@ pub struct Summary {
     /// The number of replies that mention the caller and are unread in their thread, counted up to 100.
     #[serde(default)]
     pub thread_mentions: u64,
-    /// The number of read messages in which an edit has since mentioned the caller. A read receipt clears it.
+    /// The number of messages that were edited to mention the caller after the caller had read them. A read receipt
+    /// clears it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub edit_mentions: Option<u64>,
     /// The caller's notification level for this room, if one is set. `muted` overrides it.

@@ -87,7 +87,8 @@ impl<'de> Deserialize<'de> for Mentions {
     }
 }
 
-/// A message to send, with an optional thread, mentions and files. It may gain fields, so create it with [`Post::new`].
+/// A message to send, with an optional thread, mentions and files. In Rust, create it with `Post::new`, because later
+/// versions may add fields.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "NewMessage")]

@@ -21,7 +21,7 @@ pub enum PresenceState {
 
 string_enum!(PresenceState { "online" => Online, "away" => Away, "offline" => Offline });
 
-/// The presence that the caller sets. It may gain fields, so start from the default value.
+/// The presence that the caller sets. In Rust, start from `Default::default()`, because later versions may add fields.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]

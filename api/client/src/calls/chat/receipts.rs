@@ -75,7 +75,8 @@ pub struct AllUnread {
     /// The number of replies that mention the caller and are unread in their thread, including those in muted rooms.
     #[serde(default)]
     pub thread_mentions: u64,
-    /// The number of read messages in which an edit has since mentioned the caller. Absent if there are none.
+    /// The number of messages that were edited to mention the caller after the caller had read them. Absent if there
+    /// are none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub edit_mentions: Option<u64>,
 }

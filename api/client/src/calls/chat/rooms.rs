@@ -51,8 +51,8 @@ pub struct Room {
     /// The time that a user must wait between two messages. It is absent unless the room is in slow mode.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slow_ms: Option<u64>,
-    /// True if the group hides its history from those who join. It is absent otherwise, and in a room that a Matrix client
-    /// has created.
+    /// True if the group hides its history from those who join. It is absent otherwise. It is always absent in a room
+    /// that a Matrix client has created.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hide_history: Option<bool>,
     /// Whether the room is archived, so that nobody can write in it.

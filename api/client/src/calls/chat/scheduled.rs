@@ -17,7 +17,7 @@ pub struct NewScheduled {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Time")]
     pub send_at: Option<String>,
-    /// It takes neither `client_id` nor `streaming`, and only files that the caller has uploaded.
+    /// The message must not have `client_id` or `streaming`. Its files must have been uploaded by the caller.
     pub message: Post,
 }
 

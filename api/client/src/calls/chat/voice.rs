@@ -36,7 +36,7 @@ pub struct Call {
     pub video: bool,
     /// In the order in which they joined.
     pub participants: Vec<CallParticipant>,
-    /// How much longer the call rings for the caller of the request, or 0.
+    /// How much longer the call rings for the user who made this request, or 0.
     pub ring_ms: u64,
 }
 

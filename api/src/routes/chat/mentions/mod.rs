@@ -40,7 +40,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Mentions")
         .add(
             Operation::new(wire::LIST_MENTIONS, "List the caller's mentions in all rooms")
-                .description("Newest first. A page may be short although more follow.")
+                .description("Newest first. Continue while there is a `next_cursor`, even if a page is not full.")
                 .list()
                 .query(&[UNREAD]),
             mentions,
@@ -53,7 +53,11 @@ pub(super) fn routes(table: Table) -> Table {
             threads,
         )
         .add(
-            Operation::new(wire::LOOK_UP_MENTIONS, "Find whom names mention in a room").query(&[NAME]),
+            Operation::new(
+                wire::LOOK_UP_MENTIONS,
+                "Resolve names to the members of a room, for mentions",
+            )
+            .query(&[NAME]),
             look_up,
         )
         .add(
