@@ -25,6 +25,7 @@ mod seed;
 
 use std::fs::{self, File, TryLockError};
 use std::io;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard};
 
@@ -41,6 +42,9 @@ use crate::small_file;
 const VERSION_1: u64 = 1;
 /// Version 2, in which the log may be stored in segments.
 const VERSION: u64 = 2;
+
+/// Only its owner may enter a data directory.
+const DIR_MODE: u32 = 0o700;
 
 /// Longer cluster ids are rejected, so that the IDENTITY file stays readable.
 const CLUSTER_ID_BYTES_MAX: usize = 128;
@@ -71,7 +75,7 @@ impl NodeDir {
     /// Opens the directory of `node_id`, or initializes it if it is missing or empty. Clears `tmp/`.
     pub fn open(dir: &Path, node_id: u64) -> Result<NodeDir, OpenError> {
         let during = |what: &'static str| move |error| OpenError::io(format!("{what} {}", dir.display()), error);
-        fs::create_dir_all(dir).map_err(during("create"))?;
+        create_private(dir).map_err(during("create"))?;
         let lock = lock(dir)?;
         let identity = match load_identity(dir)? {
             Some(Identity {
@@ -124,6 +128,19 @@ impl NodeDir {
             identity: Mutex::new(identity),
             _lock: lock,
         })
+    }
+
+    /// Returns whether `dir` has no data. A directory that this user may not enter may have some.
+    #[doc(hidden)]
+    pub fn has_no_data_in(dir: &Path) -> bool {
+        fs::metadata(identity_path(dir)).is_err_and(|error| error.kind() != io::ErrorKind::PermissionDenied)
+    }
+
+    /// Returns whether this user lacks the permission to lock `dir`. Takes no lock and changes nothing.
+    #[doc(hidden)]
+    pub fn is_denied_in(dir: &Path) -> bool {
+        let opened = File::options().write(true).open(dir.join("LOCK"));
+        opened.is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
     }
 
     /// Returns the id of the node that owns `dir`, or `None` if it cannot be read. Takes no lock and changes nothing.
@@ -239,6 +256,14 @@ impl NodeDir {
     fn lock_identity(&self) -> MutexGuard<'_, Identity> {
         self.identity.lock().expect("no one panics while holding the identity")
     }
+}
+
+/// Creates a data directory if it is missing. Its parents get the usual mode, so that a later owner can reach it.
+fn create_private(dir: &Path) -> io::Result<()> {
+    if let Some(parent) = dir.parent() {
+        fs::create_dir_all(parent)?;
+    }
+    fs::DirBuilder::new().recursive(true).mode(DIR_MODE).create(dir)
 }
 
 fn clear_tmp(tmp: &Path) -> io::Result<()> {

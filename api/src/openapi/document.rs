@@ -147,7 +147,7 @@ impl Writer {
     fn responses(&mut self, operation: &Operation) -> Map<String, Value> {
         let mut responses = Map::new();
         for answer in &operation.responses {
-            responses.insert(answer.status.to_string(), self.response(answer));
+            responses.insert(answer.status.to_string(), self.response(operation, answer));
         }
         if operation.takes(REDIRECT) {
             let mut headers = operation.standard_headers();
@@ -157,7 +157,7 @@ impl Writer {
                 content: Content::Nothing,
                 headers,
             };
-            responses.insert("307".to_owned(), self.response(&redirect));
+            responses.insert("307".to_owned(), self.response(operation, &redirect));
         }
         let mut by_status: BTreeMap<u16, Vec<Kind>> = BTreeMap::new();
         for kind in &operation.errors {
@@ -169,9 +169,10 @@ impl Writer {
         responses
     }
 
-    fn response(&mut self, answer: &ResponseSpec) -> Value {
+    fn response(&mut self, operation: &Operation, answer: &ResponseSpec) -> Value {
         let about = match answer.status {
             201 => "Created.",
+            202 if operation.id == "putMember" => "The user is invited, and becomes a member by accepting.",
             202 => "Accepted. The work continues in the background.",
             101 => "The connection is upgraded to a WebSocket.",
             204 => "Success, with no body.",

@@ -102,7 +102,7 @@ pub fn add_known_members(config: &mut Config, dir: &Path) -> anyhow::Result<()> 
 /// Refuses to begin an empty cluster with the keys of a node that has been a member of one.
 pub fn check_data_is_there(dir: &Path, data_dir: &Path) -> anyhow::Result<()> {
     anyhow::ensure!(
-        !dir.join(MEMBERS).exists() || data_dir.join("IDENTITY").exists(),
+        !dir.join(MEMBERS).exists() || !NodeDir::has_no_data_in(data_dir),
         "{} has no data, but this machine has been a member of a cluster. Mount its disk, or start the node if other \
          voters run, or restore a backup there. For a new and empty cluster, remove {} and the configuration file, and \
          run `quorate init`",

@@ -109,7 +109,11 @@ pub(crate) async fn bootstrap_with_progress<L: LogStore, S: StateStore>(
     } = founder;
     if !config.join.is_empty() {
         bail!(
-            "{} holds a state from {from}, with which a new cluster begins: start this node with --initial-cluster, not with --join",
+            "{} holds a state from {from}, but this node is set to join a cluster. Restore on one node only: the others \
+             get the data from it. If another node has the data, move this directory away and join that node. After \
+             `quorate join`, also move this node's settings and keys away, and run `quorate join` with a new token. \
+             If no other node has the data, begin the cluster here: move the configuration file away and run \
+             `quorate init`, or replace --join by --initial-cluster",
             config.data_dir.display()
         );
     }
@@ -202,11 +206,13 @@ async fn wait_for_empty_peers(
         let met = join_all(others.iter().map(|member| probe_peer(pool, member))).await;
         let mut stores = BTreeMap::from([own]);
         let mut missing = Vec::new();
+        let mut seeds = vec![own.0];
         let say = said.is_none_or(|said| said.elapsed() >= LOG_INTERVAL);
         for (member, met) in others.iter().zip(met) {
             match met {
                 PeerStore::Empty(store_id) => drop(stores.insert(member.id, store_id)),
                 PeerStore::Unreachable => missing.push(member.id),
+                PeerStore::Seed => seeds.push(member.id),
                 PeerStore::Occupied(why) if say => tracing::error!("{why}"),
                 PeerStore::Occupied(_) => {}
             }
@@ -217,6 +223,9 @@ async fn wait_for_empty_peers(
         let ids = initial.iter().map(|member| member.id);
         waits_for.send_replace(ids.filter(|id| !stores.contains_key(id)).collect());
         if say {
+            if let Some(advice) = advice_for_seeds(seeds) {
+                tracing::error!("{advice}");
+            }
             if !missing.is_empty() {
                 tracing::info!(?missing, "waiting for these nodes to start with empty data directories");
             }
@@ -226,10 +235,26 @@ async fn wait_for_empty_peers(
     }
 }
 
+/// Says what to do if several nodes have a state. It keeps the lowest id, so that all of them give the same advice.
+fn advice_for_seeds(mut seeds: Vec<u64>) -> Option<String> {
+    seeds.sort_unstable();
+    let (kept, others) = seeds.split_first()?;
+    let others: Vec<String> = others.iter().map(|id| format!("node {id}")).collect();
+    (!others.is_empty()).then(|| {
+        format!(
+            "several nodes hold restored or recovered data. Restore on one node only: keep node {kept}. Stop {}, move \
+             the data directory away there, and start again with an empty one",
+            others.join(" and ")
+        )
+    })
+}
+
 enum PeerStore {
     /// The peer is empty and has this store id.
     Empty(u128),
     Unreachable,
+    /// The peer holds restored or recovered data too.
+    Seed,
     /// The peer has data of its own, so the cluster cannot start. Holds the message for the operator.
     Occupied(String),
 }
@@ -251,10 +276,7 @@ async fn probe_peer(pool: &Pool, member: &InitialMember) -> PeerStore {
             PeerInfo {
                 empty: true, store_id, ..
             } => PeerStore::Empty(store_id),
-            PeerInfo { .. } => PeerStore::Occupied(format!(
-                "node {id} was given a state too (it also holds restored or recovered data). Restore on one node \
-                 only: stop node {id}, move its data directory away, and start it with an empty one"
-            )),
+            PeerInfo { .. } => PeerStore::Seed,
         },
         Err(DialError::Handshake {
             error: HandshakeError::Refused { reason, .. },
@@ -358,13 +380,19 @@ mod tests {
         Arc::new(MemberList::new(id, id.into(), members, cluster_id.map(str::to_owned)))
     }
 
+    #[test]
+    fn all_restored_nodes_name_the_same_one_to_keep() {
+        assert_eq!(advice_for_seeds(vec![2]), None);
+        for seeds in [[1, 2, 3], [2, 1, 3], [3, 1, 2]] {
+            let advice = advice_for_seeds(seeds.to_vec()).unwrap();
+            assert!(advice.contains("keep node 1. Stop node 2 and node 3,"), "{advice}");
+        }
+    }
+
     /// The message names a node that did not start empty, and says what to do.
     #[tokio::test]
     async fn a_node_with_data_of_its_own_is_named() {
-        for (cluster_id, said) in [
-            (None, "Restore on one node only"),
-            (Some("old"), "data from before (of cluster old)"),
-        ] {
+        for cluster_id in [None, Some("old")] {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let members = [1, 2].map(|id| InitialMember {
                 id,
@@ -379,7 +407,11 @@ mod tests {
                 met = probe_peer(&pool, &members[1]) => met,
                 never = answer_peers(&mut listener, &other, 7) => match never {},
             };
-            assert!(matches!(&met, PeerStore::Occupied(why) if why.contains(said)), "{said}");
+            let said = "data from before (of cluster old)";
+            match cluster_id {
+                Some(_) => assert!(matches!(&met, PeerStore::Occupied(why) if why.contains(said))),
+                None => assert!(matches!(met, PeerStore::Seed)),
+            }
             drop(listener);
             assert!(matches!(probe_peer(&pool, &members[1]).await, PeerStore::Unreachable));
         }

@@ -134,6 +134,13 @@ pub async fn run_with(
     options: RunOptions,
     lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
 ) -> anyhow::Result<()> {
+    if NodeDir::is_denied_in(&config.data_dir) {
+        let dir = config.data_dir.display();
+        bail!(
+            "this user has no permission to use {dir}: make the node's user its owner (as root: chown -R USER {dir}), \
+             and let that user enter the directories above it"
+        );
+    }
     let (repair, restart) = (options.repair, Arc::new(Restart::default()));
     let joining = match (options.replica, options.replace_if_empty) {
         (true, _) => JoinMode::Replica,

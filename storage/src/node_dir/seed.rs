@@ -4,9 +4,10 @@
 //! owner.
 
 use std::fs::{self, File};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use super::{Identity, NodeDir, load_identity, lock, save_identity};
+use super::{DIR_MODE, Identity, NodeDir, create_private, load_identity, lock, save_identity};
 use crate::error::OpenError;
 use crate::log::{LogState, inspect_log};
 use crate::small_file;
@@ -69,7 +70,7 @@ impl SeedDir {
     pub fn begin(dir: &Path, from: &str) -> Result<SeedDir, OpenError> {
         let from = from.replace(char::is_whitespace, " ");
         let failed = |error| OpenError::io(format!("prepare {}", dir.display()), error);
-        fs::create_dir_all(dir).map_err(failed)?;
+        create_private(dir).map_err(failed)?;
         let lock = lock(dir)?;
         let before = load_identity(dir)?;
         let is_resumed = match &before {
@@ -81,6 +82,8 @@ impl SeedDir {
             None if is_empty(dir).map_err(failed)? => false,
             None => return Err(OpenError::Occupied { dir: dir.to_owned() }),
         };
+        // The directory may have existed. A volume that belongs to another user refuses this, and keeps its mode.
+        let _ = fs::set_permissions(dir, fs::Permissions::from_mode(DIR_MODE));
         let identity = Identity {
             node_id: NO_OWNER,
             store_id: format!("{:032x}", rand::random::<u128>()),
@@ -197,7 +200,7 @@ pub struct OfflineDir {
 impl OfflineDir {
     /// Locks `dir`. Returns `None` if it has no identity, which means that no node has ever used it.
     pub fn hold(dir: &Path) -> Result<Option<OfflineDir>, OpenError> {
-        if !dir.join("IDENTITY").exists() {
+        if NodeDir::has_no_data_in(dir) {
             return Ok(None);
         }
         let lock = lock(dir)?;
@@ -310,6 +313,10 @@ mod tests {
         assert!(matches!(begin("node"), Err(OpenError::Occupied { .. })));
         assert!(matches!(begin("other"), Err(OpenError::Occupied { .. })));
         begin("mount").unwrap();
+        begin("parent/new").unwrap();
+        let mode = |name: &str| tmp.path().join(name).metadata().unwrap().permissions().mode() & 0o777;
+        assert_eq!(["node", "mount", "parent/new"].map(mode), [0o700; 3]);
+        assert_eq!(["other", "parent"].map(mode), [mode("mount/lost+found"); 2]);
     }
 
     #[test]

@@ -128,6 +128,10 @@ async fn each_refusal_names_its_cause_and_leaves_nothing_behind() {
     };
     eventually("the token expires", WAIT_LIMIT, has_expired).await.unwrap();
     drop(taken);
+    one.run("user create ada").await;
+    one.run("user update ada --role admin").await;
+    let again = one.run(&one.here("init")).await;
+    assert!(again.contains("The chat is at"), "{again}");
     one.run("backup create backups").await;
 
     one.kill().await;

@@ -41,7 +41,7 @@ impl Findings {
 /// has been a member.
 pub(super) fn new_id_warning(config: &Config, keys: Option<&KeyOptions>) -> Option<String> {
     let may_be_member = keys.is_none_or(|keys| member_urls(&keys.dir).is_ok_and(|urls| !urls.is_empty()));
-    (may_be_member && !config.data_dir.join("IDENTITY").exists()).then(|| {
+    (may_be_member && quorate_storage::node_dir::NodeDir::has_no_data_in(&config.data_dir)).then(|| {
         format!(
             "data-dir: {} has no data. If this node has been a member, it joins again under a new id: mount its \
              disk, unless that is lost",

@@ -104,12 +104,29 @@ async fn admin_token(client: &Client) -> Result<Option<String>, Failure> {
             user.user == ADMIN && (is_alone || user.role == UserRole::Admin) && !client.factors(ADMIN).await?.password
         }
     };
-    if !is_unclaimed {
+    if !is_unclaimed || has_other_admin(client).await? {
         client.delete_data(KEY).await?;
         return Ok(None);
     }
     client.update_user(ADMIN, &json!({ "role": "admin" })).await?;
     Ok(Some(client.allow_password(ADMIN).await?.token))
+}
+
+/// Returns whether a person has become an admin without the link, for example by `quorate user update`.
+async fn has_other_admin(client: &Client) -> Result<bool, Failure> {
+    const USERS_PER_PAGE: u32 = 500;
+    let mut cursor: Option<String> = None;
+    loop {
+        let page = client.users(USERS_PER_PAGE, cursor.as_deref()).await?;
+        let is_found = page
+            .users
+            .iter()
+            .any(|user| user.role == UserRole::Admin && user.user != ADMIN && !user.bot);
+        if is_found || page.next_cursor.is_none() {
+            return Ok(is_found);
+        }
+        cursor = page.next_cursor;
+    }
 }
 
 impl NextSteps {

@@ -9,7 +9,7 @@ use crate::lists::refusals::restrictions::Restriction;
 const SCAN_ROOMS_MAX: usize = 20_000;
 /// The number of rooms read per scan.
 const ROWS_PER_SCAN: usize = 1000;
-const QUERY_BYTES_MAX: usize = 256;
+const QUERY_CHARS_MAX: usize = 256;
 
 /// Searches the rooms that any user may join. Results are ordered by name. For all users.
 ///
@@ -30,8 +30,8 @@ impl TypedQuery for FindRooms {
     }
 
     fn check(&self) -> Result<(), Rejection> {
-        if self.wanted.len() > QUERY_BYTES_MAX {
-            let detail = format!("the search text `q` must be at most {QUERY_BYTES_MAX} bytes");
+        if self.wanted.chars().count() > QUERY_CHARS_MAX {
+            let detail = format!("the search text `q` must have at most {QUERY_CHARS_MAX} characters");
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         check_limit(self.limit)

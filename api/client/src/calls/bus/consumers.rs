@@ -36,6 +36,7 @@ pub struct PutGroup {
     pub attempts_max: Option<u32>,
 }
 
+/// A consumer group, with its settings and its progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Group {
     #[schemars(with = "schema::Name")]

@@ -25,6 +25,7 @@ pub struct PutHook {
     pub events: Option<Vec<String>>,
 }
 
+/// An outgoing hook, with its settings and its progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Hook {
     #[schemars(with = "schema::Name")]
