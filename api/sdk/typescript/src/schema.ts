@@ -29,7 +29,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Show how far a backup is checked
+         * Show the progress of a backup's integrity check
          * @description Ask the node that started the backup. Keep a backup only once its check has finished.
          */
         get: operations["getBackupCheck"];
@@ -172,7 +172,7 @@ export interface paths {
          */
         get: operations["getAuthRule"];
         /**
-         * Allow nodes without accounts, or take that back
+         * Allow or forbid nodes that run without `--auth on`
          * @description For admins and root. A node without accounts treats everybody as root.
          */
         put: operations["setAuthRule"];
@@ -197,13 +197,13 @@ export interface paths {
         get: operations["getBackups"];
         /**
          * Make the cluster back itself up
-         * @description For root. Every voter that answers must reach the place, and have the same `--backup-key-file`.
+         * @description For root. Every voter that answers must be able to reach the directory or bucket in `place`, and have the same `--backup-key-file`.
          */
         put: operations["scheduleBackups"];
         post?: never;
         /**
          * End the schedule of backups
-         * @description For root. The backups stay at their place.
+         * @description For root. Existing backups are not deleted.
          */
         delete: operations["unscheduleBackups"];
         options?: never;
@@ -327,7 +327,7 @@ export interface paths {
         put?: never;
         /**
          * Start making a read replica a voter
-         * @description Refused unless the replica is up to date, has all files and is near the leader.
+         * @description Refused unless the replica is up to date, has all uploaded files and has a short round-trip time to the leader.
          */
         post: operations["promoteReplica"];
         delete?: never;
@@ -347,9 +347,29 @@ export interface paths {
         put?: never;
         /**
          * Start replacing a node's state
-         * @description The node goes into quarantine, and gets the state of the leader or of `from`.
+         * @description The node stops serving its own data (quarantine), and gets a copy from the leader or from the node in `from`.
          */
         post: operations["refillNode"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/cluster/prefer": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Choose the nodes that should lead
+         * @description Leadership goes to one of them once it is healthy. The response does not wait for that.
+         */
+        post: operations["preferLeaders"];
         delete?: never;
         options?: never;
         head?: never;
@@ -387,7 +407,7 @@ export interface paths {
         put?: never;
         /**
          * Skip a command that cannot be applied
-         * @description For root. The cluster waits for this if the command may have been acknowledged.
+         * @description For root. If the command may have been acknowledged to a client, the cluster does not skip it by itself, but waits for this request.
          */
         post: operations["skipCommand"];
         delete?: never;
@@ -481,7 +501,7 @@ export interface paths {
         get: operations["getGroup"];
         /**
          * Create a group, or replace its settings
-         * @description For admins and services, and for a bot with the group's name. `position` moves an existing group and drops its pending deliveries.
+         * @description For admins and services, and for a bot whose user name is the group's name. `position` moves an existing group and drops its pending deliveries.
          */
         put: operations["putGroup"];
         post?: never;
@@ -503,7 +523,7 @@ export interface paths {
         put?: never;
         /**
          * Acknowledge deliveries
-         * @description Safe to repeat. Deliveries that are not in flight are counted in `X-Quorate-Late`.
+         * @description Safe to repeat. `X-Quorate-Late` counts the deliveries that were no longer waiting for an acknowledgement.
          */
         post: operations["ack"];
         delete?: never;
@@ -560,7 +580,7 @@ export interface paths {
         put?: never;
         /**
          * Ask for more time for deliveries
-         * @description Safe to repeat. It also holds for the member's other deliveries from the same rooms.
+         * @description Safe to repeat. The extension also applies to this consumer's other deliveries from the same rooms.
          */
         post: operations["extendDeliveries"];
         delete?: never;
@@ -913,7 +933,7 @@ export interface paths {
         put?: never;
         /**
          * Join the rooms of an invite link
-         * @description The caller's role stays. It counts as a use only if the caller joins a room.
+         * @description The caller's role does not change. The request counts towards the link's `uses_max` only if the caller joins a room.
          */
         post: operations["acceptInviteLink"];
         delete?: never;
@@ -933,7 +953,7 @@ export interface paths {
         put?: never;
         /**
          * Send an invite link by e-mail
-         * @description Only admins get `already_exists`, if the address has an account that no link opens.
+         * @description Admins get `already_exists` if the address belongs to an account that the invited person cannot take over. Other callers are not told.
          */
         post: operations["mailInviteLink"];
         delete?: never;
@@ -953,7 +973,7 @@ export interface paths {
         put?: never;
         /**
          * Show what an invite link gives
-         * @description Needs no sign-in, and does not use the link. A link that does not work gets 404.
+         * @description Needs no sign-in, and does not count as a use of the link. A link that does not work gets 404.
          */
         post: operations["previewInviteLink"];
         delete?: never;
@@ -991,7 +1011,7 @@ export interface paths {
         };
         /**
          * List imported people who cannot sign in
-         * @description For admins and root. It returns up to 4000 who have no open invitation.
+         * @description For admins and root. Returns up to 4000 people, and leaves out those who have an open invitation.
          */
         get: operations["listWaitingPeople"];
         put?: never;
@@ -1158,7 +1178,7 @@ export interface paths {
         post?: never;
         /**
          * Turn e-mail off
-         * @description For admins and root. Drops unsent mails, and ends the links of sent ones.
+         * @description For admins and root. Drops unsent mails, and invalidates the links in mails that were already sent.
          */
         delete: operations["deleteMailServer"];
         options?: never;
@@ -1197,7 +1217,7 @@ export interface paths {
         get: operations["openUnsubscribe"];
         put?: never;
         /**
-         * Stop digests with the link of one
+         * Unsubscribe from digests (mails about unread messages)
          * @description Needs no sign-in, and ignores the body (RFC 8058).
          */
         post: operations["unsubscribe"];
@@ -1316,7 +1336,7 @@ export interface paths {
         get?: never;
         /**
          * Block a user
-         * @description A blocked user cannot send the caller direct messages, invitations or mentions. They can change nothing in their direct rooms, and do not see the caller's presence.
+         * @description A blocked user cannot send the caller direct messages, invitations or mentions. They cannot write in their direct room with the caller, and do not see the caller's presence.
          */
         put: operations["block"];
         post?: never;
@@ -1338,7 +1358,7 @@ export interface paths {
         put?: never;
         /**
          * Confirm the session for five minutes
-         * @description Send it after a refusal whose `cause` is `confirmation`. A wrong code gets 403.
+         * @description The caller proves again who they are, with a second factor or else the password. Do this after an error whose `cause` is `confirmation`, then repeat the refused request. A wrong code gets 403.
          */
         post: operations["confirmSession"];
         delete?: never;
@@ -1392,7 +1412,7 @@ export interface paths {
         get: operations["getData"];
         /**
          * Store a private value
-         * @description Any JSON except null, up to 64 KiB. Each user has 100 keys and 1 MiB. Admins see it only in an export.
+         * @description Any JSON except null, up to 64 KiB. Each user can store 100 values and 1 MiB in total. Admins see the values only in an export of the user.
          */
         put: operations["putData"];
         post?: never;
@@ -1523,7 +1543,7 @@ export interface paths {
         };
         /**
          * List the caller's mentions in all rooms
-         * @description Newest first. A page may be short although more follow.
+         * @description Newest first. Continue while there is a `next_cursor`, even if a page is not full.
          */
         get: operations["listMentions"];
         put?: never;
@@ -1600,7 +1620,7 @@ export interface paths {
         put?: never;
         /**
          * Get a challenge for a new passkey
-         * @description It needs a confirmed session.
+         * @description The request needs a confirmed session (see `confirmSession`).
          */
         post: operations["beginPasskey"];
         delete?: never;
@@ -1638,7 +1658,7 @@ export interface paths {
         post?: never;
         /**
          * Remove one of the caller's passkeys
-         * @description It needs a confirmed session.
+         * @description The request needs a confirmed session (see `confirmSession`).
          */
         delete: operations["removePasskey"];
         options?: never;
@@ -1677,7 +1697,7 @@ export interface paths {
         put?: never;
         /**
          * Replace the caller's recovery codes
-         * @description It needs a confirmed session.
+         * @description The request needs a confirmed session (see `confirmSession`).
          */
         post: operations["replaceRecoveryCodes"];
         delete?: never;
@@ -1754,13 +1774,13 @@ export interface paths {
         get?: never;
         /**
          * Make an authenticator app the caller's second factor
-         * @description It replaces an earlier app, and needs a confirmed session.
+         * @description It replaces an earlier app, and needs a confirmed session (see `confirmSession`).
          */
         put: operations["putTotp"];
         post?: never;
         /**
          * Remove the caller's authenticator app
-         * @description It needs a confirmed session.
+         * @description The request needs a confirmed session (see `confirmSession`).
          */
         delete: operations["removeTotp"];
         options?: never;
@@ -1779,7 +1799,7 @@ export interface paths {
         put?: never;
         /**
          * Get a secret for an authenticator app
-         * @description It needs a confirmed session, and stores nothing.
+         * @description The request needs a confirmed session (see `confirmSession`), and stores nothing.
          */
         post: operations["beginTotp"];
         delete?: never;
@@ -2245,7 +2265,7 @@ export interface paths {
         put?: never;
         /**
          * Join a call
-         * @description Replaces the caller's other device, if that is in the call. Safe to repeat.
+         * @description If you are already in the call on another device, this device replaces it. Safe to repeat.
          */
         post: operations["joinCall"];
         delete?: never;
@@ -2418,7 +2438,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Find whom names mention in a room */
+        /** Resolve names to the members of a room, for mentions */
         get: operations["lookUpMentions"];
         put?: never;
         post?: never;
@@ -2508,7 +2528,7 @@ export interface paths {
         put?: never;
         /**
          * Append to a streaming message
-         * @description For the sender. Safe to repeat. Send the next append from `received`, and finish the message with `editMessage`.
+         * @description For the sender. Safe to repeat. Use `received` from the response as the next `offset`, and finish the message with `editMessage`.
          */
         post: operations["append"];
         delete?: never;
@@ -2527,7 +2547,7 @@ export interface paths {
         get?: never;
         /**
          * Pin a message
-         * @description For the room's owners and moderators. Redacting a message also unpins it.
+         * @description For the room's owners and moderators. In a room that a Matrix client created, the power levels decide instead. Redacting a message also unpins it.
          */
         put: operations["pinMessage"];
         post?: never;
@@ -2665,7 +2685,7 @@ export interface paths {
         put?: never;
         /**
          * Ask the writer of a streaming message to stop
-         * @description The writer learns of it with its next append. Does nothing if the message is not streaming.
+         * @description The response to the writer's next append has `stop: true`. Does nothing if the message is not streaming.
          */
         post: operations["stopStreaming"];
         delete?: never;
@@ -2903,7 +2923,7 @@ export interface paths {
         get?: never;
         /**
          * Follow a thread
-         * @description Its replies then notify the caller and count in `thread_unread`. The message needs no reply yet.
+         * @description Its replies then notify the caller and count in `thread_unread`. You can follow a message that has no replies yet.
          */
         put: operations["followThread"];
         post?: never;
@@ -2971,7 +2991,7 @@ export interface paths {
          */
         put: operations["markUnread"];
         post?: never;
-        /** Remove the caller's mark as unread */
+        /** Undo marking a room as unread */
         delete: operations["unmarkUnread"];
         options?: never;
         head?: never;
@@ -3180,7 +3200,7 @@ export interface paths {
         };
         /**
          * Send a browser to an OpenID Connect provider
-         * @description The browser must open it at `--public-url`, because it gets a cookie for the callback.
+         * @description The browser must open this route at `--public-url`, because the response sets a cookie that the callback needs.
          */
         get: operations["beginSignIn"];
         put?: never;
@@ -3199,7 +3219,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Take a browser back from a provider
+         * Receive a browser that returns from an OpenID Connect provider
          * @description The redirect URI to register at the provider. It sends the browser to `return_to` with `#quorate_ticket=…`. `POST /v1/sessions` exchanges the ticket for a session, or says why the sign-in failed. Providers add their own query parameters, so unknown ones are ignored.
          */
         get: operations["finishSignIn"];
@@ -3469,7 +3489,7 @@ export interface paths {
         post?: never;
         /**
          * Remove all second factors of a user
-         * @description For the user, admins and root. It needs a confirmed session.
+         * @description For the user, admins and root. The request needs a confirmed session (see `confirmSession`).
          */
         delete: operations["removeFactors"];
         options?: never;
@@ -3492,12 +3512,12 @@ export interface paths {
         put?: never;
         /**
          * Link an external identity to a user
-         * @description Users prove the identity with a JWT. Admins and root may give the issuer and subject instead. It needs a confirmed session.
+         * @description Users prove the identity with a JWT. Admins and root may give the issuer and subject instead. The request needs a confirmed session (see `confirmSession`).
          */
         post: operations["addIdentity"];
         /**
          * Unlink an external identity from a user
-         * @description The user's sessions stay valid. Your own identity needs a confirmed session.
+         * @description The user's sessions stay valid. To unlink your own identity, you need a confirmed session (see `confirmSession`).
          */
         delete: operations["removeIdentity"];
         options?: never;
@@ -3515,7 +3535,7 @@ export interface paths {
         get?: never;
         /**
          * Mark an account as made by an import
-         * @description For admins and root. An issuer with `link_imported` then gives the account to the first person with this verified address, if the account has that address and no way to sign in.
+         * @description For admins and root. The account goes to the first person who signs in with this verified e-mail address through an issuer that has `link_imported`. The account must still have that address, and no other way to sign in.
          */
         put: operations["markImported"];
         post?: never;
@@ -3540,7 +3560,7 @@ export interface paths {
         put?: never;
         /**
          * Create a key for a program
-         * @description For the user, admins and root. It needs a confirmed session. The key is a bearer token that acts as the user, and is shown only once.
+         * @description For the user, admins and root. The request needs a confirmed session (see `confirmSession`). The key is a bearer token that acts as the user, and is shown only once.
          */
         post: operations["createKey"];
         delete?: never;
@@ -3639,7 +3659,7 @@ export interface paths {
         get?: never;
         /**
          * Suspend a user
-         * @description For admins. Nothing acts in the user's name until the suspension ends, and the user's locks end.
+         * @description For admins. Nothing can be done as this user until the suspension ends. The user's locks are released.
          */
         put: operations["suspendUser"];
         post?: never;
@@ -3697,7 +3717,10 @@ export interface components {
         };
         /** @description The caller's unread counts, summed over all rooms. */
         AllUnread: {
-            /** @description The number of read messages in which an edit has since mentioned the caller. Absent if there are none. */
+            /**
+             * @description The number of messages that were edited to mention the caller after the caller had read them. Absent if there
+             *     are none.
+             */
             edit_mentions?: number;
             /** @description The number of unread messages that mention the caller, including those in muted rooms. */
             mentions: number;
@@ -3809,7 +3832,7 @@ export interface components {
             /** @description The cluster version. */
             version: number;
         };
-        /** @description How far a node has checked a backup. It discards a backup that fails the check. */
+        /** @description The progress of a backup's integrity check. The node discards a backup that fails the check. */
         BackupCheck: {
             /** @description Whether a majority of the voters has confirmed the state. */
             compared: boolean;
@@ -3827,13 +3850,13 @@ export interface components {
             /** @description `place`, `log`, `files`, `base`, `proof` or `removal`. */
             step: string;
         };
-        /** @description The schedule, and how far the work is. */
+        /** @description The schedule of backups, and their progress. */
         BackupSchedule: {
-            /** @description When the newest base was taken. */
+            /** @description When the newest base (a copy of the whole state) was taken. */
             base_at?: components["schemas"]["Time"];
             every_ms: number;
             keep_ms: number;
-            /** @description The node that does the work. */
+            /** @description The node that makes the backups. */
             node?: number;
             /** @description True after a restore or a recovery, until the schedule is set again. */
             paused: boolean;
@@ -3916,7 +3939,7 @@ export interface components {
         Call: {
             /** @description In the order in which they joined. */
             participants: components["schemas"]["CallParticipant"][];
-            /** @description How much longer the call rings for the caller of the request, or 0. */
+            /** @description How much longer the call rings for the user who made this request, or 0. */
             ring_ms: number;
             room: components["schemas"]["Name"];
             /** @description The call's message. */
@@ -4009,7 +4032,10 @@ export interface components {
         };
         ClusterNode: {
             applied: number;
-            /** @description The hash of the commit that the node's program was built from, or `unknown`. It comes with `build_version`. */
+            /**
+             * @description The hash of the commit that the node's program was built from, or `unknown`. It is present when `build_version`
+             *     is.
+             */
             build_commit?: string;
             /** @description The version of the node's program. Absent if the node is unreachable or older than version 0.2.0. */
             build_version?: string;
@@ -4049,7 +4075,7 @@ export interface components {
             password: components["schemas"]["Password"];
             user: components["schemas"]["Name"];
         };
-        /** @description Exactly one of a second factor's code, a passkey's answer, and the password of a user without a second factor. */
+        /** @description Proof of who the caller is. Set exactly one field. `password` is only for users without a second factor. */
         Confirmation: {
             code?: components["schemas"]["FactorCode"];
             credential?: {
@@ -4376,7 +4402,7 @@ export interface components {
         FileStore: {
             /** @description How far the move is, what holds it up, or which files are elsewhere. */
             detail?: string;
-            /** @description Whether older files are still on their way there. */
+            /** @description Whether existing files are still being moved to `store`. */
             moving: boolean;
             /** @description `nodes`, or `s3://BUCKET/PREFIX`. */
             store: string;
@@ -4434,7 +4460,7 @@ export interface components {
          * @example 2026-01-31T12:00:00Z
          */
         GivenTime: string;
-        /** @description The progress of a consumer group or hook. */
+        /** @description A consumer group, with its settings and its progress. */
         Group: {
             acked: number;
             attempts_max: components["schemas"]["AttemptsMax"];
@@ -4498,7 +4524,7 @@ export interface components {
             ping_interval_ms: number;
             term: number;
         };
-        /** @description The progress of a consumer group or hook. */
+        /** @description An outgoing hook, with its settings and its progress. */
         Hook: {
             acked: number;
             /** @description How far the reader is behind: the number of store revisions after `position`. */
@@ -4606,7 +4632,7 @@ export interface components {
         IdentityProof: {
             jwt: components["schemas"]["Jwt"];
         };
-        /** @description Says for whom an import has made an account. */
+        /** @description Identifies the person for whom an import created an account. */
         ImportMark: {
             /** @description The person's address in the other system. */
             email: components["schemas"]["Email"];
@@ -4666,7 +4692,7 @@ export interface components {
             /** @description The user who made it, or `root`. */
             by: string;
             created_at: components["schemas"]["Time"];
-            /** @description The address to which it was sent. */
+            /** @description The e-mail address to which the link was sent. */
             email?: string;
             expires_in_ms: number;
             id: number;
@@ -4700,25 +4726,28 @@ export interface components {
         };
         /** @description What a link gives now. */
         InvitePreview: {
-            /** @description The display name of its maker. Absent for root. */
+            /** @description The display name of the link's creator. Absent for root. */
             by?: string;
-            /** @description The address to which it was sent. */
+            /** @description The e-mail address to which the link was sent. */
             email?: string;
-            /** @description Whether the address belongs to an account that the link does not open. Its owner signs in and accepts the link. */
+            /**
+             * @description Whether the invited address already has an account in use. If so, its owner signs in and accepts the link
+             *     instead of signing up.
+             */
             has_account: boolean;
             password_chars_min: number;
             role: components["schemas"]["InviteRole"];
             rooms: string[];
-            /** @description The imported account that it opens. The sign-up must name this user. */
+            /** @description The imported account that the invited person takes over. The sign-up must name this user. */
             user?: string;
         };
         /**
-         * @description What the account of an invited person becomes.
+         * @description The role of the account that an invited person creates.
          * @enum {string}
          */
         InviteRole: "user" | "guest" | "admin";
         InviteSignUp: {
-            /** @description An imported account keeps its own. */
+            /** @description Ignored for an imported account, which keeps its display name. */
             display_name?: components["schemas"]["DisplayName"];
             password: components["schemas"]["Password"];
             token: string;
@@ -4737,7 +4766,7 @@ export interface components {
             invited: components["schemas"]["Invited"][];
         };
         /**
-         * @description A system that signs users in, as named by the `iss` claim of its tokens.
+         * @description A system that signs users in, as named by the `iss` claim of its tokens: 1 to 512 bytes.
          * @example https://login.example.org
          */
         Issuer: string;
@@ -4751,7 +4780,10 @@ export interface components {
          * @example eyJhbGciOiJIUzI1NiJ9.e30.c2ln
          */
         Jwt: string;
-        /** @description A request to sign in with a JSON Web Token. It may gain fields, so create it with [`JwtSession::new`]. */
+        /**
+         * @description A request to sign in with a JSON Web Token. In Rust, create it with `JwtSession::new`, because later versions may
+         *     add fields.
+         */
         JwtSession: {
             /** @description A label for the session, such as the name of the device. */
             device?: components["schemas"]["Device"];
@@ -4920,7 +4952,7 @@ export interface components {
         };
         /** @description The identity of the caller. */
         Me: {
-            /** @description Whether the policy's rights of guests apply. It is absent if they do not. */
+            /** @description True if the user is a guest, and so has the rights that the policy gives to guests. Absent otherwise. */
             guest?: boolean;
             /** @description The user's id, or 0 for root. */
             id: number;
@@ -4932,8 +4964,8 @@ export interface components {
         };
         Member: {
             /**
-             * @description Present if the policy made the request an invitation. The user is then no member yet, and the time, the sequence
-             *     number and the revision are 0.
+             * @description Present if the user was only invited, because the policy does not let the caller add members. The user is not a
+             *     member yet, so the time, the sequence number and the revision are 0.
              */
             invited?: boolean;
             joined_at: components["schemas"]["Time"];
@@ -4977,17 +5009,17 @@ export interface components {
             mentions: components["schemas"]["Mention"][];
             next_cursor?: string;
         };
-        /** @description Whom some names mean in a room. */
+        /** @description The members of a room that the requested names refer to. */
         MentionLookup: {
             /** @description The members of the groups who are not in the room. */
             absent: string[];
-            /** @description Whether a mention that an edit adds notifies. That needs cluster version 6. */
+            /** @description Whether users are notified when an edit adds a mention of them. That needs cluster version 6. */
             edits_notify: boolean;
             /** @description Up to 500 members, for the message's attribute `mention_ids`. Empty if the caller cannot use it. */
             mention_ids: number[];
             /** @description Up to 50 members, for the `mentions` of a message. */
             mentions: string[];
-            /** @description The number of further members who are meant. */
+            /** @description The number of matching members who fit into neither `mentions` nor `mention_ids`. */
             omitted: number;
             /** @description The names that match no group and no member. `ANN` is also unknown if it could mean both `Ann` and `ann`. */
             unknown: string[];
@@ -5167,7 +5199,7 @@ export interface components {
             /** @description `s3://BUCKET/PREFIX`, or the absolute path of a directory that all nodes share. */
             place: string;
         };
-        /** @description The duration and reason of a ban. It may gain fields, so start from the default value. */
+        /** @description The duration and reason of a ban. In Rust, start from `Default::default()`, because later versions may add fields. */
         NewBan: {
             /** @description The reason for the ban, which the banned user can read too. */
             reason?: components["schemas"]["Title"];
@@ -5182,7 +5214,7 @@ export interface components {
              */
             video: boolean;
         };
-        /** @description The settings of a check. It may gain fields, so start from the default value. */
+        /** @description The settings of a check. In Rust, start from `Default::default()`, because later versions may add fields. */
         NewCheck: {
             on_failure: components["schemas"]["OnFailure"];
             /** @description The only room to check. If absent, all rooms are checked. */
@@ -5233,7 +5265,7 @@ export interface components {
             leader: number;
         };
         NewMailServer: {
-            /** @description The address of the page, to which links lead. */
+            /** @description The URL of the chat page. Links in mails lead there. */
             base_url: string;
             /** @description How long a message stays unread before it causes a digest: 15 minutes by default, a day at most. 0 turns digests off. */
             digest_after_ms?: number;
@@ -5255,7 +5287,10 @@ export interface components {
              */
             server_name: string;
         };
-        /** @description A message to send, with an optional thread, mentions and files. It may gain fields, so create it with [`Post::new`]. */
+        /**
+         * @description A message to send, with an optional thread, mentions and files. In Rust, create it with `Post::new`, because later
+         *     versions may add fields.
+         */
         NewMessage: {
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
@@ -5290,7 +5325,7 @@ export interface components {
             password: components["schemas"]["Password"];
             token: string;
         };
-        /** @description The presence that the caller sets. It may gain fields, so start from the default value. */
+        /** @description The presence that the caller sets. In Rust, start from `Default::default()`, because later versions may add fields. */
         NewPresence: {
             state: components["schemas"]["PresenceState"];
             /** @description A status text, such as `in a meeting`. */
@@ -5304,14 +5339,14 @@ export interface components {
         NewPushApp: {
             apple?: components["schemas"]["AppleCredentials"];
             firebase?: components["schemas"]["FirebaseCredentials"];
-            /** @description Whether to keep the text, the room's title and the file's name from the service. */
+            /** @description Whether to leave the text, the room's title and the file's name out of what Firebase or Apple receives. */
             hide_text?: boolean;
-            /** @description Replaces the address of the service. The server must speak HTTP/2. */
+            /** @description A URL to use instead of Firebase's or Apple's. The server must speak HTTP/2. */
             url?: string;
         };
         /**
-         * @description A request to redact one user's messages in a room. Set either `sender` or `sender_id`. It may gain fields, so start
-         *     from the default value.
+         * @description A request to redact one user's messages in a room. Set either `sender` or `sender_id`. In Rust, start from
+         *     `Default::default()`, because later versions may add fields.
          */
         NewRedactions: {
             after?: components["schemas"]["Seq"];
@@ -5331,7 +5366,7 @@ export interface components {
             title?: components["schemas"]["Title"];
         };
         NewScheduled: {
-            /** @description It takes neither `client_id` nor `streaming`, and only files that the caller has uploaded. */
+            /** @description The message must not have `client_id` or `streaming`. Its files must have been uploaded by the caller. */
             message: components["schemas"]["NewMessage"];
             room: components["schemas"]["Name"];
             /** @description At most 366 days ahead. Without it, the message is due now. */
@@ -5353,7 +5388,7 @@ export interface components {
             /** @description A name that the app chooses. */
             type: components["schemas"]["Kind"];
         };
-        /** @description The terms of a suspension. It may gain fields, so start from the default value. */
+        /** @description The terms of a suspension. In Rust, start from `Default::default()`, because later versions may add fields. */
         NewSuspension: {
             /** @description The reason, which the suspended user sees. It must not be empty. */
             reason: components["schemas"]["Title"];
@@ -5366,7 +5401,10 @@ export interface components {
             secret: string;
         };
         NewUndo: {
-            /** @description How long a deletion can be undone, also an earlier one. With 0, deletions are final at once. */
+            /**
+             * @description How long a deletion can be undone. This also applies to earlier deletions that are not final yet. With 0,
+             *     deletions are final at once.
+             */
             within_ms: number;
         };
         NewUser: {
@@ -5515,7 +5553,7 @@ export interface components {
             app: components["schemas"]["Name"];
             /** @description The registration token of Firebase, or Apple's device token in hexadecimal. */
             token: string;
-            /** @description The token of Apple's PushKit, which then gets the calls that ring. */
+            /** @description The token of Apple's PushKit, to which notifications of incoming calls are sent. */
             voip_token?: string;
         };
         Pin: {
@@ -5535,11 +5573,11 @@ export interface components {
         };
         /** @enum {string} */
         PingType: "ping";
-        /** @description What users and guests may do. Admins and services are free of it. */
+        /** @description What users and guests may do. These rights do not limit admins and services. */
         Policy: {
             /** @description Whether an admin's session has only a user's rights if it began with a password alone. */
             admin_second_factor: boolean;
-            /** @description Whether users show their password before they change it, or add another way to sign in. */
+            /** @description Whether users must enter their password again before they change it or add another way to sign in. */
             confirm_password: boolean;
             /** @description The issuers whose tokens create guests. */
             guest_issuers: components["schemas"]["Issuer"][];
@@ -5554,9 +5592,15 @@ export interface components {
             require_leader?: boolean;
             /** @description 0 if no policy was ever chosen. */
             rev: components["schemas"]["Rev"];
-            /** @description Whether a redaction also removes `kind` and `client_id`, and no refusal is stored under an idempotency key. */
+            /**
+             * @description Whether less is kept of deleted data. For example, a redacted message loses a custom `kind`, and its `client_id`
+             *     becomes a hash. See docs/api/policy.md.
+             */
             strict_deletion?: boolean;
-            /** @description Whether users of an app cannot add a way to sign in, and what an admin has set for others ends with that role. */
+            /**
+             * @description Whether stricter rules for ending access apply. For example, when an admin is dismissed, the passwords,
+             *     identities and roles that this admin set for others are removed. See docs/api/policy.md.
+             */
             strict_grants?: boolean;
             users: components["schemas"]["Rights"];
         };
@@ -5590,6 +5634,11 @@ export interface components {
         PostType: "send";
         /** @enum {string} */
         PostsType: "send_batch";
+        /** @description The nodes that should lead. */
+        PreferredLeaders: {
+            /** @description The ids of at most 16 voters. If the list is empty, any node may lead. */
+            nodes: components["schemas"]["NodeId"][];
+        };
         Presence: {
             state: components["schemas"]["PresenceState"];
             status?: components["schemas"]["DisplayName"];
@@ -5687,11 +5736,14 @@ export interface components {
             at_least_once?: boolean;
             /**
              * @description Whether `url` belongs to one user at a time, as a phone's does. The device is then paused when another user
-             *     registers the same URL. That always holds for `web_push` and `phone`.
+             *     registers the same URL. Devices with `web_push` or `phone` are always exclusive.
              */
             exclusive?: boolean;
             phone?: components["schemas"]["Phone"];
-            /** @description Signs the requests to `url` as those of hooks are signed: `whsec_` and 24 to 64 random bytes in base64. */
+            /**
+             * @description The secret that signs the requests to `url`, in the same way as for hooks: `whsec_` and 24 to 64 random bytes in
+             *     base64.
+             */
             secret?: string;
             /** @description The URL of a web hook, to which each notification is posted as JSON. */
             url?: string;
@@ -5704,7 +5756,7 @@ export interface components {
         PushTestResult: {
             /** @description Whether the service has accepted the notification. */
             accepted: boolean;
-            /** @description Why it has not, and what to check. */
+            /** @description Why the notification was not accepted, and what to check. */
             reason?: string;
         };
         PutCandidate: {
@@ -5801,7 +5853,10 @@ export interface components {
         };
         /** @description The caller's unread counts have changed, for example after reading on another device. */
         ReadEvent: {
-            /** @description The number of read messages in which an edit has since mentioned the caller. A read receipt clears it. */
+            /**
+             * @description The number of messages that were edited to mention the caller after the caller had read them. A read receipt
+             *     clears it.
+             */
             edit_mentions?: number;
             /** @description The seq up to which `unread` and `mentions` are counted. */
             last_seq: components["schemas"]["Seq"];
@@ -6027,8 +6082,8 @@ export interface components {
             created_by: components["schemas"]["Name"];
             first_seq: components["schemas"]["Seq"];
             /**
-             * @description True if the group hides its history from those who join. It is absent otherwise, and in a room that a Matrix client
-             *     has created.
+             * @description True if the group hides its history from those who join. It is absent otherwise. It is always absent in a room
+             *     that a Matrix client has created.
              */
             hide_history?: boolean;
             id: number;
@@ -6251,7 +6306,7 @@ export interface components {
         /** @description The ways to sign in that a cluster offers besides passwords and tokens. */
         SignInMethods: {
             issuers: components["schemas"]["SignInIssuer"][];
-            /** @description The domain at which, and below which, pages can use passkeys. It is absent if the cluster has no passkeys. */
+            /** @description Pages on this domain and its subdomains can use passkeys. It is absent if the cluster has no passkeys. */
             passkey_domain?: string;
             /** @description The origin at which people reach the cluster. */
             public_url?: string;
@@ -6348,9 +6403,9 @@ export interface components {
             /** @constant */
             type: "event";
         };
-        /** @description A frame that a client can send to a cluster of version 4. */
+        /** @description The frames that a client can send at cluster version 4 and later. */
         SocketFrame: components["schemas"]["SocketPost"] | components["schemas"]["SocketPosts"] | components["schemas"]["Follow"] | components["schemas"]["SocketPing"];
-        /** @description A frame that a node of a cluster of version 4 can send. */
+        /** @description The frames that a node can send at cluster version 4 and later. */
         SocketNews: components["schemas"]["SocketAnswer"] | components["schemas"]["SocketFeed"];
         /** @description A ping, for clients that cannot send WebSocket ping frames. */
         SocketPing: {
@@ -6422,7 +6477,7 @@ export interface components {
          */
         StartPosition: string;
         /**
-         * @description A user's id at an issuer, as given by the `sub` claim of its tokens.
+         * @description A user's id at an issuer, as given by the `sub` claim of its tokens: 1 to 255 bytes.
          * @example 248289761001
          */
         Subject: string;
@@ -6433,12 +6488,15 @@ export interface components {
             attributes?: components["schemas"]["Attributes"];
             created_at: components["schemas"]["Time"];
             created_by: components["schemas"]["Name"];
-            /** @description The number of read messages in which an edit has since mentioned the caller. A read receipt clears it. */
+            /**
+             * @description The number of messages that were edited to mention the caller after the caller had read them. A read receipt
+             *     clears it.
+             */
             edit_mentions?: number;
             first_seq: components["schemas"]["Seq"];
             /**
-             * @description True if the group hides its history from those who join. It is absent otherwise, and in a room that a Matrix client
-             *     has created.
+             * @description True if the group hides its history from those who join. It is absent otherwise. It is always absent in a room
+             *     that a Matrix client has created.
              */
             hide_history?: boolean;
             id: number;
@@ -6678,7 +6736,7 @@ export interface components {
             created_at: components["schemas"]["Time"];
             display_name: components["schemas"]["DisplayName"];
             email?: components["schemas"]["Email"];
-            /** @description Whether the policy's rights of guests apply. It is absent if they do not. */
+            /** @description True if the user is a guest, and so has the rights that the policy gives to guests. Absent otherwise. */
             guest?: boolean;
             id: number;
             rev: components["schemas"]["Rev"];
@@ -6698,7 +6756,7 @@ export interface components {
          *     display.
          */
         UserEvent: components["schemas"]["User"] | components["schemas"]["AllUsers"];
-        /** @description Users whom one name mentions together. */
+        /** @description A named group of users who can be mentioned together. */
         UserGroup: {
             group: string;
             members: string[];
@@ -6715,11 +6773,11 @@ export interface components {
         UserPatch: {
             attributes?: components["schemas"]["Attributes"] | null;
             avatar?: components["schemas"]["Avatar"] | null;
-            /** @description Whether the user is a bot, which may have a consumer group of its rooms. */
+            /** @description Whether the user is a bot. A bot may read the changes of its rooms through its own consumer group. */
             bot?: boolean | null;
             display_name?: components["schemas"]["DisplayName"] | null;
             email?: components["schemas"]["Email"] | null;
-            /** @description Whether the policy's rights of guests apply to the user. */
+            /** @description Whether the user is a guest, and so has the rights that the policy gives to guests. */
             guest?: boolean | null;
             password?: components["schemas"]["Password"] | null;
             role?: components["schemas"]["UserRole"] | null;
@@ -6799,7 +6857,7 @@ export interface components {
         "header-If-None-Match-of-a-write": "*";
         /** @description Return the range only if the file has this ETag. Otherwise return the whole file. */
         "header-If-Range": string;
-        /** @description Resume after the event with this id. Takes precedence over `after`. */
+        /** @description Resume after the event with this id. Takes precedence over a starting point in the query. */
         "header-Last-Event-ID": string;
         /** @description One range, such as `bytes=0-1023`. Any other value returns the whole file. */
         "header-Range": string;
@@ -6909,7 +6967,7 @@ export interface components {
         "path-service-of-putAppService": components["schemas"]["Name"];
         /** @description The session's number. */
         "path-session": number;
-        /** @description The token of a digest. */
+        /** @description The token from the unsubscribe link in a digest mail. */
         "path-token": string;
         /** @description The secret part of the hook's URL. */
         "path-token-of-postIncoming": string;
@@ -6925,9 +6983,9 @@ export interface components {
         "query-around": number;
         /** @description Start at the first message that was sent at or after this time. */
         "query-at": string;
-        /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. For admins, it searches all rooms unless `all=false` is given. A short page may have a `next_cursor`. */
+        /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. For admins, it searches all rooms unless `all=false` is given. Continue while there is a `next_cursor`, even if a page is not full. */
         "query-attribute": string;
-        /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean, and no invitations. A short page may have a `next_cursor`. */
+        /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. Invitations are left out. Continue while there is a `next_cursor`, even if a page is not full. */
         "query-attribute-of-getOverview": string;
         /** @description `KEY:VALUE`: only messages whose top-level attribute `KEY` is this string, number or boolean. */
         "query-attribute-of-search": string;
@@ -6939,7 +6997,7 @@ export interface components {
         "query-challenge": string;
         /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
         "query-cursor": string;
-        /** @description If `true`, also remove all that the user made, and the name everywhere. For admins. The response is 202, and `listErasures` shows the progress. */
+        /** @description If `true`, also erase the user's content and name. docs/api/erasure.md lists what stays. For admins. The response is 202, and `listErasures` shows the progress. */
         "query-erase": "true" | "false";
         /** @description Return only these kinds of events, separated by commas. */
         "query-events": string;
@@ -6995,7 +7053,7 @@ export interface components {
         "query-public-of-search": "true" | "false";
         /** @description Only users for whom each of these words begins a word of their name or display name. Case and accents are ignored, and the best matches come first. */
         "query-q": string;
-        /** @description Only rooms for which each of these words begins a word of their name or title. Case and accents are ignored. With `public=true`, any part of the name or title matches too. A short page may have a `next_cursor`. */
+        /** @description Only rooms for which each of these words begins a word of their name or title. Case and accents are ignored. With `public=true`, any part of the name or title matches too. Continue while there is a `next_cursor`, even if a page is not full. */
         "query-q-of-listRooms": string;
         /** @description Words that a message must all contain, in its text or in the names of its files. Case and accents are ignored. Put a phrase in double quotes. `word*` finds words by their beginning. It may be empty if `sender`, `before`, `after`, `has_file` or `attribute` is given. */
         "query-q-of-search": string;
@@ -7003,9 +7061,9 @@ export interface components {
         "query-reason": string;
         /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
         "query-redirect": "true" | "false";
-        /** @description The app's page, at a node, at `--public-url` or at a `--cors-origin`. Defaults to the cluster's own page. */
+        /** @description The page to which the browser returns after the sign-in. Its origin must be a node, `--public-url` or a `--cors-origin`. Defaults to the cluster's own page. */
         "query-return_to": string;
-        /** @description The room in whose call the caller is. */
+        /** @description The room whose call you have joined. */
         "query-room": string;
         /** @description Only this room. */
         "query-room-of-getOverview": string;
@@ -7029,7 +7087,7 @@ export interface components {
         "query-unread-of-listFollowedThreads": "true" | "false";
         /** @description If `true`, list only what the caller has not read. */
         "query-unread-of-listMentions": "true" | "false";
-        /** @description List only the last erasure of a user who had this name. It takes the place of `id`. */
+        /** @description List only the last erasure of a user who had this name. Use it instead of `id`. */
         "query-user": string;
         /** @description The user who owns the sessions. Defaults to the caller. Only admins and root may name another user. */
         "query-user-of-endSession": string;
@@ -7142,7 +7200,7 @@ export interface operations {
             query: {
                 /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description The room in whose call the caller is. */
+                /** @description The room whose call you have joined. */
                 room: components["parameters"]["query-room"];
             };
             header?: never;
@@ -7636,6 +7694,31 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["Nothing"];
                 };
+            };
+        };
+    };
+    preferLeaders: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PreferredLeaders"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };
@@ -8258,7 +8341,7 @@ export interface operations {
                 cursor?: components["parameters"]["query-cursor"];
                 /** @description List only the erasure of the user with this id. */
                 id?: components["parameters"]["query-id-of-listErasures"];
-                /** @description List only the last erasure of a user who had this name. It takes the place of `id`. */
+                /** @description List only the last erasure of a user who had this name. Use it instead of `id`. */
                 user?: components["parameters"]["query-user"];
             };
             header?: never;
@@ -9066,7 +9149,7 @@ export interface operations {
             query?: never;
             header?: never;
             path: {
-                /** @description The token of a digest. */
+                /** @description The token from the unsubscribe link in a digest mail. */
                 token: components["parameters"]["path-token"];
             };
             cookie?: never;
@@ -9082,7 +9165,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description The token of a digest. */
+                /** @description The token from the unsubscribe link in a digest mail. */
                 token: components["parameters"]["path-token"];
             };
             cookie?: never;
@@ -10108,7 +10191,7 @@ export interface operations {
                 cursor?: components["parameters"]["query-cursor"];
                 /** @description Only this room. */
                 room?: components["parameters"]["query-room-of-getOverview"];
-                /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean, and no invitations. A short page may have a `next_cursor`. */
+                /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. Invitations are left out. Continue while there is a `next_cursor`, even if a page is not full. */
                 attribute?: components["parameters"]["query-attribute-of-getOverview"];
             };
             header?: never;
@@ -10655,9 +10738,9 @@ export interface operations {
                 all?: components["parameters"]["query-all"];
                 /** @description If `true`, list the rooms that anybody may join. */
                 public?: components["parameters"]["query-public"];
-                /** @description Only rooms for which each of these words begins a word of their name or title. Case and accents are ignored. With `public=true`, any part of the name or title matches too. A short page may have a `next_cursor`. */
+                /** @description Only rooms for which each of these words begins a word of their name or title. Case and accents are ignored. With `public=true`, any part of the name or title matches too. Continue while there is a `next_cursor`, even if a page is not full. */
                 q?: components["parameters"]["query-q-of-listRooms"];
-                /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. For admins, it searches all rooms unless `all=false` is given. A short page may have a `next_cursor`. */
+                /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. For admins, it searches all rooms unless `all=false` is given. Continue while there is a `next_cursor`, even if a page is not full. */
                 attribute?: components["parameters"]["query-attribute"];
             };
             header?: never;
@@ -11327,7 +11410,7 @@ export interface operations {
                     "application/json": components["schemas"]["Member"];
                 };
             };
-            /** @description Accepted. The work continues in the background. */
+            /** @description The user is invited, and becomes a member by accepting. */
             202: {
                 headers: {
                     [name: string]: unknown;
@@ -12782,7 +12865,7 @@ export interface operations {
     beginSignIn: {
         parameters: {
             query?: {
-                /** @description The app's page, at a node, at `--public-url` or at a `--cors-origin`. Defaults to the cluster's own page. */
+                /** @description The page to which the browser returns after the sign-in. Its origin must be a node, `--public-url` or a `--cors-origin`. Defaults to the cluster's own page. */
                 return_to?: components["parameters"]["query-return_to"];
                 /** @description The SHA-256 of a random verifier, in base64url. The ticket then works only together with that verifier. */
                 challenge?: components["parameters"]["query-challenge"];
@@ -13184,7 +13267,7 @@ export interface operations {
             query?: {
                 /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
-                /** @description If `true`, also remove all that the user made, and the name everywhere. For admins. The response is 202, and `listErasures` shows the progress. */
+                /** @description If `true`, also erase the user's content and name. docs/api/erasure.md lists what stays. For admins. The response is 202, and `listErasures` shows the progress. */
                 erase?: components["parameters"]["query-erase"];
                 /** @description With `erase=true`, the user's id. It allows erasing a user whose account is already deleted. */
                 id?: components["parameters"]["query-id-of-deleteUser"];

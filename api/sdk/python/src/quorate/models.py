@@ -2658,6 +2658,10 @@ class PolicyPatch(TypedDict):
     users: NotRequired[RightsPatch]
 
 
+class PreferredLeaders(TypedDict):
+    nodes: list[int]
+
+
 class PresenceList(TypedDict):
     presence: list[Presence]
 
