@@ -78,7 +78,7 @@ impl World {
         );
         self.pass(1000)?;
         let leader = self.leader().expect("a leader has raised the version");
-        let others: Vec<u64> = all.into_iter().filter(|id| *id != leader).collect();
+        let mut others: Vec<u64> = all.into_iter().filter(|id| *id != leader).collect();
         let (near, far) = (others[0], others[1]);
         match case {
             Regions::Steady => return self.time_requests(leader),
@@ -117,8 +117,12 @@ impl World {
             self.pass(4)?;
         }
         if case == Regions::LeaderCutOff {
-            self.repair(CutKind::Hold, &[leader], &others);
-            self.pass(300)?;
+            // The follower comes first, because a message from the new leader ends the old one's rounds of reads.
+            others.sort_by_key(|id| self.leader() == Some(*id));
+            for id in others {
+                self.repair(CutKind::Hold, &[leader], &[id]);
+                self.pass(300)?;
+            }
         }
         self.until("a read is answered", |world| !lock(&world.stage.probes).is_empty())
     }
