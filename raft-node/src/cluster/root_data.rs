@@ -1,6 +1,6 @@
 //! Small JSON records in root's private data, which both the nodes and an operator's commands read and write.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::bail;
 use quorate_service::replica::WriteOptions;
@@ -8,6 +8,7 @@ use quorate_state_machine::{Fatal, GetData, PutData, Revision};
 use quorate_storage::state::StateStore;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tokio::time::Instant;
 
 use crate::node::NodeCore;
 use crate::raft::internal_command::{INTERNAL_REQUEST_ID, internal_command, query_as_root};
@@ -35,7 +36,7 @@ impl<S: StateStore> NodeCore<S> {
         let mut command = internal_command(PutData { key, value }.into(), INTERNAL_REQUEST_ID);
         (command.conditions.if_match, command.conditions.if_none_match) = (read, read.is_none());
         let options = WriteOptions {
-            deadline: Instant::now() + WRITE_TIMEOUT,
+            deadline: (Instant::now() + WRITE_TIMEOUT).into_std(),
             redirect: false,
         };
         match self.write_command(command.encode().into(), options).await?.response {
