@@ -21,9 +21,10 @@ const WRITER_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// limit exists because a redaction rewrites its whole segment, and because a search may overrun its deadline by the
 /// time that one segment takes.
 const MERGED_MESSAGES_MAX: usize = 750_000;
-/// The segment of a full step has more messages than this. Merging such segments costs about as much as writing them,
-/// so that waits until the index has more than `SEGMENTS_WANTED`. Each segment needs open files, and time in each search.
-const FULL_STEP_MESSAGES: usize = 90_000;
+/// A step counts as full if it has more messages than this, as it does above 3,000 sends a second. Merging such segments
+/// costs about as much as writing them, so that waits until the index has more than `SEGMENTS_WANTED`. Each segment
+/// needs open files, and time in each search.
+const FULL_STEP_MESSAGES: usize = 30_000;
 const SEGMENTS_WANTED: usize = 64;
 const SEGMENTS_PER_MERGE: usize = 8;
 /// The size limit of a small merge. One small and one large merge may run at once, so that small segments do not pile
@@ -305,12 +306,13 @@ mod tests {
     }
 
     #[test]
-    fn fifty_million_messages_need_few_segments_whatever_the_size_of_a_step() {
+    fn fifty_million_messages_of_a_busy_node_need_few_segments_and_one_merge_each() {
         let dir = tempfile::tempdir().unwrap();
         let index = Arc::new(Index::open(IndexDirectory::open(dir.path(), Arc::default()).unwrap()).unwrap());
         let segment = |messages: u32| index.inner.new_segment_meta(SegmentId::generate_random(), messages);
         for step in [32_000_u32, 60_000, 100_000] {
             let mut writer = Writer::new(index.clone()).unwrap();
+            let mut rewritten = 0;
             for _ in 0..50_000_000 / step {
                 writer.segments.push(segment(step));
                 while let Some(merged) = writer.merge_candidates().pop() {
@@ -318,8 +320,10 @@ mod tests {
                     writer.segments.retain(|segment| !merged.contains(&segment.id()));
                     let messages = before - writer.messages();
                     writer.segments.push(segment(messages as u32));
+                    rewritten += messages;
                 }
             }
+            assert!(rewritten <= writer.messages(), "{step}: {rewritten}");
             assert!(writer.segments.len() <= 80, "{step}: {}", writer.segments.len());
         }
     }
