@@ -19,7 +19,7 @@ stop-demo: ## stop what `make demo` left running and delete its data
 test: ## run the checks for every change: formatting, lints, crate dependencies, tests, the manual
 	@bash cluster-scripts/test-all
 
-test-long: ## run the long tests on the optimised build: every fault, simulation, planted bugs (over an hour, as root)
+test-long: ## run the long tests on the optimised build: every fault, simulation, planted bugs (hours, as root)
 	@bash cluster-scripts/torture
 
 torture: test-long ## the same as test-long

@@ -12,7 +12,7 @@ GENERATED = "docs/reference/"
 DECISIONS = "docs/adr/"
 WORDS_MAX = 2000
 # The limit for all pages of docs/ together, without the generated reference and the decisions.
-TOTAL_WORDS_MAX = 56_000
+TOTAL_WORDS_MAX = 50_000
 # A page with this heading only points readers of an old link to the new page. It is not a chapter.
 MOVED = "# Moved\n"
 
