@@ -16,7 +16,7 @@ use crate::terminal::output::Output;
 const EXAMPLES: &str = "Examples:
   quorate undo list
   quorate room undelete plans
-  quorate user undelete bob --name bob2    somebody else has taken the name
+  quorate user undelete bob --name bob2    # somebody else has taken the name
   quorate undo time 12h";
 
 /// The first cluster version that can undo a deletion.

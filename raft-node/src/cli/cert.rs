@@ -14,8 +14,8 @@ use serde_json::json;
 const EXAMPLES: &str = "\
 Examples:
   quorate cert 1=10.0.0.1 2=10.0.0.2 3=10.0.0.3,chat-3.example.org
-  quorate cert 4=10.0.0.4                 for a node that is added later
-  quorate cert --renew 1=10.0.0.1         before the certificate expires
+  quorate cert 4=10.0.0.4                 # for a node that is added later
+  quorate cert --renew 1=10.0.0.1         # before the certificate expires
 
 The first run creates your own certificate authority (ca.crt and ca.key), and a certificate and key
 for each node. Copy ca.crt, node-N.crt and node-N.key to node N's machine, and start the node with:
@@ -28,9 +28,9 @@ Anyone who has ca.key can impersonate any node, so do not keep it on the nodes' 
 A node loads new certificate files without a restart.
 
 To replace the authority without downtime, finish each step on all machines before the next:
-  quorate cert --add-authority            then copy ca.crt to all nodes and clients
-  quorate cert --renew 1=10.0.0.1 2=…     then copy each node's files to it
-  quorate cert --retire-authority         then copy ca.crt to all nodes and clients";
+  quorate cert --add-authority            # then copy ca.crt to all nodes and clients
+  quorate cert --renew 1=10.0.0.1 2=…     # then copy each node's files to it
+  quorate cert --retire-authority         # then copy ca.crt to all nodes and clients";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

@@ -13,8 +13,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate erase             erase now, and wait for all nodes
-  quorate erase --status    show how far the nodes are with the latest erasure
+  quorate erase             # erase now, and wait for all nodes
+  quorate erase --status    # show how far the nodes are with the latest erasure
 
 All deletions so far become final: what `quorate undo list` shows can no longer come back.
 

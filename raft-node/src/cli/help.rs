@@ -1,4 +1,4 @@
-//! Shows the commands in groups in `quorate --help`. Clap itself has only one heading for all commands.
+//! Lays out `--help`. Clap itself has only one heading for all commands, and breaks the lines of long examples.
 
 use clap::Command;
 
@@ -24,8 +24,33 @@ pub(super) fn in_groups(program: Command) -> Command {
         let heading = heading(group[0]).map_or("Commands", |(_, heading)| heading);
         template += &format!("{style}{heading}:{style:#}\n{}\n", list(group));
     }
-    template += &format!("{style}Options of every command:{style:#}\n{{options}}{{after-help}}");
-    program.help_template(template)
+    template += &format!("{style}Options of every command:{style:#}\n{{options}}");
+    with_whole_examples(program, &template)
+}
+
+/// Sets the help of `command` to `template`, followed by its examples and notes. Only the notes are wrapped, because a
+/// wrapped example does not run when it is pasted. Does the same for all subcommands.
+fn with_whole_examples(command: Command, template: &str) -> Command {
+    const SUBCOMMAND: &str = "{about-with-newline}\n{usage-heading} {usage}\n\n{all-args}";
+    let details = command.get_after_help().map(|text| wrap_notes(&text.to_string()));
+    // A template cannot escape a brace, so the unused field `author` supplies it.
+    let details = details.unwrap_or_default().replace('{', "{author}");
+    command
+        .author("{")
+        .help_template(format!("{template}\n\n{details}"))
+        .mut_subcommands(|below| with_whole_examples(below, SUBCOMMAND))
+}
+
+/// Wraps the lines that are not indented to the width of the terminal.
+fn wrap_notes(text: &str) -> String {
+    const NO_BREAK_SPACE: &str = "\u{a0}";
+    let protect = |line: &str| match line.starts_with(' ') {
+        true => line.replace(' ', NO_BREAK_SPACE),
+        false => line.to_owned(),
+    };
+    let text: String = text.split_inclusive('\n').map(protect).collect();
+    let wrapped = Command::new("").about(text).help_template("{about}").render_help();
+    wrapped.to_string().replace(NO_BREAK_SPACE, " ")
 }
 
 /// Renders the names and summaries of the commands.
@@ -42,6 +67,22 @@ fn list(commands: &[&Command]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_help_shows_each_example_as_it_is_written() {
+        fn check(command: &mut Command) {
+            if let Some(details) = command.get_after_help().map(ToString::to_string) {
+                let help = command.render_help().to_string();
+                for example in details.lines().filter(|line| line.starts_with(' ')) {
+                    assert!(help.contains(example), "{example}: {help}");
+                }
+            }
+            command.get_subcommands_mut().for_each(check);
+        }
+        let mut program = in_groups(crate::cli::definition()).term_width(60);
+        program.build();
+        check(&mut program);
+    }
 
     #[test]
     fn the_help_lists_every_command_once_and_under_a_heading() {

@@ -30,9 +30,9 @@ switch, the old release no longer starts. A hold postpones the switch, so that y
 back. These commands require the root token.
 
 Example:
-  quorate upgrade hold       before the last node gets the new program
+  quorate upgrade hold       # before the last node gets the new program
   quorate upgrade status
-  quorate upgrade finish     when you trust the new program";
+  quorate upgrade finish     # when you trust the new program";
 
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = HELP)]

@@ -12,7 +12,7 @@ const EXAMPLES: &str = "Examples:
   quorate factor add-totp
   quorate factor show
   quorate session confirm --code 123456 && quorate factor remove-totp
-  quorate factor reset alice --token \"$ROOT_TOKEN\"      alice has lost her phone and her recovery codes
+  quorate factor reset alice --token \"$ROOT_TOKEN\"      # alice has lost her phone and her recovery codes
 
 Once you have a second factor, each change needs `quorate session confirm` first. Add passkeys on the chat page.";
 

@@ -30,7 +30,7 @@ Afterwards, `quorate erase` removes the old data from the disks.
 
 Examples:
   quorate user erase mallory
-  quorate user erase alice --id 42      alice has already deleted the account";
+  quorate user erase alice --id 42      # alice has already deleted the account";
 
 const EXPORT: &str = "\
 --zip writes the complete export: the account, all messages with their earlier texts, reactions, reports

@@ -18,7 +18,7 @@ use crate::terminal::output::Output;
 const LOCKS_MAX: usize = 10_000;
 
 const EXAMPLES: &str = "Examples:
-  quorate bench locks --owners 16                        one lock with 15 waiting owners
+  quorate bench locks --owners 16                        # one lock with 15 waiting owners
   quorate bench locks --owners 64 --locks 16 --hold 5ms
 
 A hand-over is timed from when one owner starts to release a lock until the next owner has it.

@@ -22,7 +22,7 @@ use crate::terminal::output::Output;
 const EXAMPLES: &str = "\
 Examples:
   quorate bench send --clients 64 --duration 30s
-  quorate bench send --rate 2000 --duration 5m          fixed rate, so stalls show up as latency
+  quorate bench send --rate 2000 --duration 5m          # fixed rate, so stalls show up as latency
   quorate bench send --over ws --connections 64 --clients 1024
   quorate bench batch --size 100 --clients 8
   quorate bench history --level local --limit 50

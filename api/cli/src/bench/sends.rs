@@ -56,7 +56,7 @@ impl SendArgs {
 const SEND_EXAMPLES: &str = "Examples:
   quorate bench send --clients 1
   quorate bench send --clients 256 --rooms 1000 --message-bytes 64 --cleanup
-  quorate bench send --over ws --connections 64 --clients 1024       16 in flight on each WebSocket
+  quorate bench send --over ws --connections 64 --clients 1024       # 16 in flight on each WebSocket
   quorate bench send --rate 3000 --duration 5m --nodes leader";
 
 #[derive(Debug, clap::Args, Serialize)]

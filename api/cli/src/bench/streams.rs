@@ -17,7 +17,7 @@ const MIN_BYTES_REASON: &str = "so that each message can carry its send time";
 
 const STREAMS_EXAMPLES: &str = "Examples:
   quorate bench streams --subscribers 2000 --rooms 20 --rate 50
-  quorate bench streams --subscribers 100 --rooms 1 --clients 16      send as fast as possible
+  quorate bench streams --subscribers 100 --rooms 1 --clients 16      # send as fast as possible
 
 Each subscriber reads one room. A delivery is timed from sending the message until the subscriber
 receives it. The run fails if an acknowledged message does not reach every subscriber of its room.";

@@ -12,10 +12,10 @@ use crate::terminal::output::{Output, escape_json, escape_name, escape_text};
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate changes                                   print new changes until ctrl-c
+  quorate changes                                   # print new changes until ctrl-c
   quorate changes --room tea --events message,edit
-  quorate changes --no-follow --output json         print all retained changes as JSON lines
-  quorate changes --from 1.1.907                    resume after the change at this position
+  quorate changes --no-follow --output json         # print all retained changes as JSON lines
+  quorate changes --from 1.1.907                    # resume after the change at this position
 
 Only admins and services can read changes. The command keeps running when nodes fail. To have the
 cluster remember your position, or to share the changes among workers, use `quorate consumer`.";

@@ -21,9 +21,9 @@ use crate::terminal::signals::{Signals, signal_exit_code};
 const EXAMPLES: &str = "\
 Examples:
   quorate consumer put mailer --events message
-  quorate consumer read mailer                 print and acknowledge changes until ctrl-c
-  quorate consumer show mailer                 show how far behind the group is
-  quorate consumer dead mailer                 list changes that failed too often
+  quorate consumer read mailer                 # print and acknowledge changes until ctrl-c
+  quorate consumer show mailer                 # show how far behind the group is
+  quorate consumer dead mailer                 # list changes that failed too often
   quorate consumer requeue mailer
 
 Admins and services can use consumer groups. A bot can use only the group that has its name. The
@@ -33,7 +33,7 @@ the group, and in order within its room.";
 const PUT_EXAMPLES: &str = "\
 Examples:
   quorate consumer put mailer --events message --visibility 2m
-  quorate consumer put archive --from start    include past changes
+  quorate consumer put archive --from start    # include past changes
 
 Omitted settings are reset to their defaults. Without --from, an existing group keeps its position.";
 

@@ -22,7 +22,7 @@ use crate::terminal::signals::{Signals, signal_exit_code};
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate elect billing -- ./biller             run on each machine; only the leader starts it
+  quorate elect billing -- ./biller             # run on each machine; only the leader starts it
   quorate elect billing --data '{\"url\": \"http://10.0.0.5:8080\"}' -- ./biller
   quorate elect billing --show
   quorate elect billing --watch

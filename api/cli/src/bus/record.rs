@@ -20,10 +20,10 @@ const EXAMPLES: &str = "\
 Examples:
   quorate record put stock longjing 12
   quorate record put orders 17 '{\"tea\": \"longjing\"}' --if-absent
-  quorate record put settings motto '\"Drink tea\"' --ttl 7d    a string needs JSON quotes
+  quorate record put settings motto '\"Drink tea\"' --ttl 7d    # a string needs JSON quotes
   quorate record put settings shop - < shop.json
-  quorate record get stock longjing                          prints 12; --output json adds the revision
-  quorate record put stock longjing 11 --if-rev 41           exits with 1 unless the revision is still 41
+  quorate record get stock longjing                          # prints 12; --output json adds the revision
+  quorate record put stock longjing 11 --if-rev 41           # exits with 1 unless the revision is still 41
   quorate record list stock --prefix long
 
 Only admins and services may use records. A value is JSON of up to 64 KiB. To change several records at once, use

@@ -9,7 +9,7 @@ use crate::terminal::output::Output;
 const EXAMPLES: &str = "Examples:
   quorate edit lobby 17 'hello, everyone' --as alice
   quorate edit lobby 17 --as alice -- '-text that begins with a hyphen'
-  quorate revisions lobby 17    show the message's earlier texts
+  quorate revisions lobby 17    # show the message's earlier texts
 
 Only the sender and admins can edit a message.";
 

@@ -14,7 +14,7 @@ use crate::terminal::output::{Output, escape_text};
 use crate::terminal::progress::Progress;
 
 const EXAMPLES: &str = "Examples:
-  quorate send lobby 'our cat' --file cat.jpg --as alice     upload and send in one step
+  quorate send lobby 'our cat' --file cat.jpg --as alice     # upload and send in one step
   id=$(quorate file put cat.jpg --as alice)
   quorate send lobby 'the same again' --file-id $id --as alice
   quorate user update alice --avatar $id --as alice

@@ -9,10 +9,10 @@ use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, escape_name, escape_text};
 
 const EXAMPLES: &str = "Examples:
-  quorate history lobby                            the newest page
-  quorate history lobby --after 100 --limit 20     the 20 messages that follow message 100
-  quorate history lobby --at 2004-11-15T12:30:00Z  the messages from that time on
-  quorate history lobby --around 17 --limit 1      only message 17 (for edits: quorate revisions)
+  quorate history lobby                            # the newest page
+  quorate history lobby --after 100 --limit 20     # the 20 messages that follow message 100
+  quorate history lobby --at 2004-11-15T12:30:00Z  # the messages from that time on
+  quorate history lobby --around 17 --limit 1      # only message 17 (for edits: quorate revisions)
   quorate history lobby --level local --endpoints http://127.0.0.1:7102";
 
 #[derive(Debug, clap::Args)]

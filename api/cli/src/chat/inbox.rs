@@ -12,7 +12,7 @@ const EXAMPLES: &str = "Examples:
   quorate inbox --as alice
   quorate inbox --limit 5 --output json
   quorate inbox --attribute status:open
-  quorate tail                     follow new messages in all of these rooms
+  quorate tail                     # follow new messages in all of these rooms
 
 The column IN THREADS counts the unread replies in the threads that you follow. The number after @ counts your unread
 mentions in threads.";

@@ -11,12 +11,12 @@ use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, escape_text};
 
 const EXAMPLES: &str = "Examples:
-  quorate moderate invite ops carol --as alice        allow carol to join the room
+  quorate moderate invite ops carol --as alice        # allow carol to join the room
   quorate moderate ban lobby mallory --reason 'spam' --until 2027-01-31T12:00:00Z
-  quorate moderate redact-all lobby mallory           redact all of mallory's messages in lobby
+  quorate moderate redact-all lobby mallory           # redact all of mallory's messages in lobby
   quorate moderate report lobby 17 'this is spam' --as bob
-  quorate moderate reports                            list open reports (admins only)
-  quorate moderate reports --room lobby --as alice    list the reports of a room
+  quorate moderate reports                            # list open reports (admins only)
+  quorate moderate reports --room lobby --as alice    # list the reports of a room
 
 Inviting, banning and redacting are allowed for the room's owners and moderators, and for admins.";
 

@@ -11,8 +11,8 @@ use crate::terminal::output::Output;
 const EXAMPLES: &str = "Examples:
   quorate react lobby 17 👍 --as alice
   quorate react lobby 17 👍 --remove --as alice
-  quorate react lobby 17 spam --remove --user mallory    remove another user's reaction
-  quorate reactions lobby 17                             list each user's reactions
+  quorate react lobby 17 spam --remove --user mallory    # remove another user's reaction
+  quorate reactions lobby 17                             # list each user's reactions
 
 A reaction is an emoji or a word of at most 64 bytes. A message can have up to 100 different reactions.";
 

@@ -8,8 +8,8 @@ use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
 
 const EXAMPLES: &str = "Examples:
-  quorate revisions lobby 17                        every earlier text, oldest first
-  quorate history lobby --around 17 --limit 1       the current text";
+  quorate revisions lobby 17                        # every earlier text, oldest first
+  quorate history lobby --around 17 --limit 1       # the current text";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

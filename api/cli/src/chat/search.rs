@@ -12,12 +12,12 @@ use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, escape_name, escape_text};
 
 const EXAMPLES: &str = "Examples:
-  quorate search green tea --as ada          both words, in the rooms that ada is a member of
-  quorate search '\"green tea\"' --room lobby  the exact phrase
-  quorate search 'invoic*'                   words that begin with invoic
+  quorate search green tea --as ada          # both words, in the rooms that ada is a member of
+  quorate search '\"green tea\"' --room lobby  # the exact phrase
+  quorate search 'invoic*'                   # words that begin with invoic
   quorate search 龙井 --sender bob --after 2026-01-01T00:00:00Z --order newest
-  quorate search --sender bob --has-file     no words: bob's files, newest first
-  quorate history lobby --around 17          show the messages around a result";
+  quorate search --sender bob --has-file     # no words: bob's files, newest first
+  quorate history lobby --around 17          # show the messages around a result";
 
 const USAGE: &str = "quorate search [OPTIONS] <WORDS>...
        quorate search [OPTIONS] <--sender <USER>|--before <TIME>|--after <TIME>|--has-file|--attribute <KEY:VALUE>>";

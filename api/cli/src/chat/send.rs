@@ -16,11 +16,11 @@ use crate::terminal::output::Output;
 const EXAMPLES: &str = "Examples:
   quorate send lobby 'hello, everyone' --as alice
   quorate send lobby 'I agree' --reply-to 17 --as bob
-  quorate send lobby 'It is.' --thread 17 --as bob       reply in the thread of message 17
+  quorate send lobby 'It is.' --thread 17 --as bob       # reply in the thread of message 17
   quorate send lobby 'tea, @carol?' --mention carol --as bob
   quorate send lobby 'our cat' --file cat.jpg --as bob
   quorate send lobby --as alice -- '-text that begins with a hyphen'
-  make test | quorate send builds - --stream --as bob    one message that grows as the input comes
+  make test | quorate send builds - --stream --as bob    # one message that grows as the input comes
   seq 1 100 | quorate send lobby - --client-id job-7 --as alice
 
 With --client-id, repeating the command does not create a duplicate message. It prints the sequence

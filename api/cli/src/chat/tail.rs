@@ -11,10 +11,10 @@ use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, escape_text};
 
 const EXAMPLES: &str = "Examples:
-  quorate tail lobby                         the last 10 messages, then new ones
-  quorate tail lobby --from 1 --output json  the whole room as JSON lines, then new messages
-  quorate tail lobby --last 0                only new messages
-  quorate tail --as alice                    new messages in all of alice's rooms
+  quorate tail lobby                         # the last 10 messages, then new ones
+  quorate tail lobby --from 1 --output json  # the whole room as JSON lines, then new messages
+  quorate tail lobby --last 0                # only new messages
+  quorate tail --as alice                    # new messages in all of alice's rooms
 
 Edits and redactions are printed as they happen, with the sequence number of their message. In JSON output they have
 an \"event\" field (\"edit\" or \"redact\"), which messages lack. If a node fails, the command resumes after the last

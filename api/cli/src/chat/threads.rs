@@ -12,11 +12,11 @@ use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, escape_text};
 
 const EXAMPLES: &str = "Examples:
-  quorate send lobby 'It is.' --thread 17 --as bob   reply in the thread of message 17
-  quorate threads lobby                              list all threads, most recent reply first
-  quorate thread lobby 17                            show message 17 and its replies
-  quorate follow lobby 17 --as alice                 notify alice of its replies, and count them in the inbox
-  quorate read lobby --thread 17 --as alice          mark its replies as read
+  quorate send lobby 'It is.' --thread 17 --as bob   # reply in the thread of message 17
+  quorate threads lobby                              # list all threads, most recent reply first
+  quorate thread lobby 17                            # show message 17 and its replies
+  quorate follow lobby 17 --as alice                 # notify alice of its replies, and count them in the inbox
+  quorate read lobby --thread 17 --as alice          # mark its replies as read
 
 You also follow a thread by writing its first message, by replying in it, and by being mentioned in it.";
 

@@ -11,7 +11,7 @@ const HELP: &str = "\
 Once all nodes have run with --auth on, a node without that setting serves no clients.
 
 To turn accounts off:
-  quorate auth off      then restart the nodes one at a time, without --auth on";
+  quorate auth off      # then restart the nodes one at a time, without --auth on";
 
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = HELP)]

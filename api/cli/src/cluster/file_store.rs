@@ -12,9 +12,9 @@ use crate::terminal::status_line::StatusLine;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 const EXAMPLES: &str = "Examples:
-  quorate file store                           show where the files are
-  quorate file store s3://acme-chat/files      move them to a bucket
-  quorate file store nodes                     move them back, and delete them from the bucket
+  quorate file store                           # show where the files are
+  quorate file store s3://acme-chat/files      # move them to a bucket
+  quorate file store nodes                     # move them back, and delete them from the bucket
 
 This command does not access the bucket; the nodes do. So start every node with AWS_ACCESS_KEY_ID,
 AWS_SECRET_ACCESS_KEY, AWS_REGION and, for a store other than Amazon's, AWS_ENDPOINT_URL.

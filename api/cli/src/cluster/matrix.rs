@@ -15,7 +15,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(300);
 const NEEDS_AUTH: &str = "Matrix clients sign in with passwords: start the nodes with `--auth on` first";
 
 const EXAMPLES: &str = "Example:
-  quorate matrix enable example.com      the user ada becomes @ada:example.com
+  quorate matrix enable example.com      # the user ada becomes @ada:example.com
 
 The nodes must run with --auth on. The server name is final, and the API cannot be disabled again.
 Quorate does not federate: its users talk only to each other.

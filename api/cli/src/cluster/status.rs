@@ -14,8 +14,8 @@ use crate::terminal::output::{Format, Output, escape_text};
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate status            show the nodes, the leader, and membership changes in progress
-  quorate status --verify   compare hashes of all nodes' data at the same log entry
+  quorate status            # show the nodes, the leader, and membership changes in progress
+  quorate status --verify   # compare hashes of all nodes' data at the same log entry
 
 Exits with 1 if the cluster has no leader, or no voter can serve. With --verify, exits with 1 unless all nodes have the same data.";
 

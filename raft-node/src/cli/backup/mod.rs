@@ -43,13 +43,13 @@ AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION. For an S3-compatible st
 Amazon's, also set AWS_ENDPOINT_URL.
 
 Examples:
-  quorate backup schedule s3://backups/chat            the cluster backs itself up from now on
-  quorate backup list s3://backups/chat                which times can be restored
+  quorate backup schedule s3://backups/chat            # the cluster backs itself up from now on
+  quorate backup list s3://backups/chat                # which times can be restored
   quorate backup restore s3://backups/chat --key-file KEY --until latest --data-dir /var/lib/quorate
   quorate backup restore s3://backups/chat --key-file KEY --until 2026-01-31T13:04Z --room lobby
-  quorate backup create /backup                        back up once, while the cluster runs
-  quorate backup create /backup --keep 7 --scheduled 1d      from cron, once a day
-  quorate backup verify /backup                        check the newest backup for damage
+  quorate backup create /backup                        # back up once, while the cluster runs
+  quorate backup create /backup --keep 7 --scheduled 1d      # from cron, once a day
+  quorate backup verify /backup                        # check the newest backup for damage
 
 To create a key for --key-file: (umask 077; openssl rand -hex 32 > /etc/quorate/backup-key)
 

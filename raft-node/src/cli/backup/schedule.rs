@@ -32,7 +32,7 @@ AWS_ENDPOINT_URL.
 
 Examples:
   quorate backup schedule s3://backups/chat --every 6h --keep 14d
-  quorate backup schedule /mnt/backup        a directory that all nodes have mounted
+  quorate backup schedule /mnt/backup        # a directory that all nodes have mounted
   quorate backup status";
 
 #[derive(Debug, clap::Args)]

@@ -9,8 +9,8 @@ use super::parse_id;
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate node prefer 1 2      node 1 or node 2 should lead
-  quorate node prefer --none   any node may lead
+  quorate node prefer 1 2      # node 1 or node 2 should lead
+  quorate node prefer --none   # any node may lead
 
 `quorate status` shows the preferred nodes. Restoring a backup keeps the preference. A node that replaces a preferred
 one is preferred too.

@@ -12,8 +12,8 @@ use super::parse_id;
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate node refill 3            give node 3 the leader's data
-  quorate node refill 3 --from 1   if the nodes differ, no majority agrees, and node 1 is right
+  quorate node refill 3            # give node 3 the leader's data
+  quorate node refill 3 --from 1   # if the nodes differ, no majority agrees, and node 1 is right
 
 The node keeps its id and its vote, but answers no requests meanwhile. It needs disk space for a second copy of its
 data. Unless the old copy is damaged, it stays in the data directory's folder `aside/` until the

@@ -10,8 +10,8 @@ use super::parse_id;
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate node snapshot        on every node
-  quorate node snapshot 2 3    on nodes 2 and 3
+  quorate node snapshot        # on every node
+  quorate node snapshot 2 3    # on nodes 2 and 3
 
 The command exits as soon as the snapshots have started. The nodes keep serving requests meanwhile.";
 

@@ -26,8 +26,8 @@ Whoever has an unused token and reaches a peer port can read and change all data
 require the root token.
 
 Examples:
-  quorate node token create                  for a further voter
-  quorate node token create --replace 2      for the machine that takes the place of node 2
+  quorate node token create                  # for a further voter
+  quorate node token create --replace 2      # for the machine that takes the place of node 2
   quorate node token create | ssh root@new-machine quorate join -";
 
 #[derive(Debug, clap::Subcommand)]

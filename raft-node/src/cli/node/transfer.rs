@@ -9,8 +9,8 @@ use quorate_cli::terminal::output::Output;
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate node transfer          to the most up-to-date voter
-  quorate node transfer --to 2   to node 2
+  quorate node transfer          # to the most up-to-date voter
+  quorate node transfer --to 2   # to node 2
 
 Use this before maintenance on the leader's machine, for example. The command exits once another node is the leader.";
 

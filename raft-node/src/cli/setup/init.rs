@@ -28,9 +28,9 @@ installed as a package, the systemd service is started. The command prints a lin
 and the commands for two more machines. Repeating it overwrites nothing, and prints what is still to do.
 
 Examples:
-  quorate init --domain chat.example.com                    HTTPS from Let's Encrypt, on port 443
+  quorate init --domain chat.example.com                    # HTTPS from Let's Encrypt, on port 443
   quorate init --domain chat.example.com --behind-proxy 10.0.0.9
-  quorate init --dir trial --address 127.0.0.1              a trial, without root";
+  quorate init --dir trial --address 127.0.0.1              # a trial, without root";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = HELP)]

@@ -39,7 +39,7 @@ joined.
 
 Examples:
   quorate join qj1_…
-  quorate join - <token.txt          keeps the token out of the shell's history";
+  quorate join - <token.txt          # keeps the token out of the shell's history";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = HELP)]

@@ -13,9 +13,9 @@ use crate::terminal::output::{Output, escape_name};
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate lock acquire deploy                    fails at once if the lock is held; prints the token
+  quorate lock acquire deploy                    # fails at once if the lock is held; prints the token
   quorate lock acquire deploy --ttl 1m --wait 30
-  quorate lock acquire schema --shared           each shared holder gets its own token
+  quorate lock acquire schema --shared           # each shared holder gets its own token
   quorate lock acquire deploy --owner ci-7 --data '{\"build\": 512}' --output json
 
 The lock expires after its ttl (time to live) unless you renew it. To run a command under a lock, use

@@ -18,7 +18,7 @@ use crate::terminal::output::{Output, escape_name};
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate service register orders 10.0.0.5:8080 &      stays registered while this command runs
+  quorate service register orders 10.0.0.5:8080 &      # stays registered while this command runs
   quorate service list
   quorate service show orders --healthy
   quorate service watch orders --haproxy /etc/haproxy/conf.d/orders.cfg --reload 'systemctl reload haproxy'

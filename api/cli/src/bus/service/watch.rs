@@ -16,7 +16,7 @@ use crate::terminal::signals::{Signals, signal_exit_code};
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate service watch orders                          print the instances after each change
+  quorate service watch orders                          # print the instances after each change
   quorate service watch orders --prometheus /etc/prometheus/orders.json
   quorate service watch orders --haproxy /etc/haproxy/conf.d/orders.cfg --reload 'systemctl reload haproxy'
 

@@ -22,8 +22,8 @@ use crate::terminal::output::{Output, escape_text};
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate doctor                        prints nothing and exits with 0 if all is well
-  quorate doctor --bundle report.json   also writes a file to attach to a bug report
+  quorate doctor                        # prints nothing and exits with 0 if all is well
+  quorate doctor --bundle report.json   # also writes a file to attach to a bug report
 
 The command looks for nodes that are down, lagging or refused by the cluster. It checks links
 between nodes, clocks, DNS names, open-file limits, root tokens, certificates, disks, uploaded

@@ -36,7 +36,7 @@ const EXAMPLES: &str = "\
 Examples:
   quorate lock run nightly -- ./backup --all
   quorate lock run deploy --ttl 30 --wait 0 -- sh -c 'make deploy && make check'
-  quorate lock run schema --shared -- ./report    runs alongside other shared holders only
+  quorate lock run schema --shared -- ./report    # runs alongside other shared holders only
 
 The command runs in its own process group, with QUORATE_LOCK and QUORATE_LOCK_TOKEN in its environment. The lock is
 renewed every third of the ttl, through any available node. SIGINT, SIGTERM and SIGHUP are forwarded to the command.
