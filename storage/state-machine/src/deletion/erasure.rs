@@ -128,7 +128,8 @@ impl Rules for EraseUser {
                 (account.email, account.attributes, account.password_hash) = (None, None, None);
                 ERASED_NAME.clone_into(&mut account.display_name);
                 lock_out(context, user, account)?;
-                steps::after_deletion(context, user, steps::ROOMS_PER_STEP_MAX)?;
+                let rooms_max = steps::rooms_per_step(context.version);
+                steps::after_deletion(context, user, rooms_max)?;
             }
         }
         eviction::begin(context, user)?;

@@ -4,13 +4,20 @@ use crate::accounts::grants;
 use crate::deletion::{erasure, users};
 use crate::engine::prelude::*;
 use crate::engine::version::SMALL_STEPS;
+use crate::limits::MEMBERSHIPS_ENDED_MAX;
 
-/// The maximum number of memberships that an erasure, or a deletion with Matrix, ends at once.
+/// The maximum number of memberships that a deletion with Matrix ends at once. With more, it goes on in steps.
 pub(crate) const ROOMS_PER_STEP_MAX: usize = 500;
 
 /// Returns how many memberships one of the leader's steps ends, at about 30 rows each.
 pub(crate) fn rooms_per_step(version: u32) -> usize {
     if version >= SMALL_STEPS { 50 } else { ROOMS_PER_STEP_MAX }
+}
+
+/// Returns how many members a step reads in search of new owners before it takes no further room.
+pub(super) fn members_per_step(version: u32, rooms_max: usize) -> usize {
+    let is_small = version >= SMALL_STEPS && rooms_max <= rooms_per_step(version);
+    if is_small { 1000 } else { MEMBERSHIPS_ENDED_MAX }
 }
 
 /// An unfinished cleanup. It ends the sessions that the user opened for others in the revisions `from..until`.

@@ -91,7 +91,7 @@ pub(crate) fn leave_rooms<V: View>(
     let index = context.state.scan(&range.start, &range.end, false, rooms_max + 1)?;
     let (mut rooms, mut taken, mut members_read) = (Vec::new(), 0, 0);
     for (key, value) in index.iter().take(rooms_max) {
-        if members_read >= MEMBERSHIPS_ENDED_MAX {
+        if members_read >= steps::members_per_step(context.version, rooms_max) {
             break;
         }
         taken += 1;

@@ -26,7 +26,8 @@ use crate::matrix::timeline::Timeline;
 use crate::matrix::{NativeRoom, begin, content, directory, uploads};
 use crate::policy::quota;
 
-/// The maximum number of bans that an upgrade copies. The upgrade of a room with more is refused.
+/// The maximum number of bans that an upgrade copies. The upgrade of a room with more is refused, because other
+/// writes wait for the copy.
 pub(crate) const BANS_MAX: usize = 2000;
 /// The state that the new room gets, beside the power levels and the children of a space.
 const COPIED: [&str; 10] = [

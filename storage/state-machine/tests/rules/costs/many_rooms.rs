@@ -170,6 +170,28 @@ fn a_profile_does_not_wait_for_that_of_a_user_with_more_rooms() {
 }
 
 #[test]
+fn an_erasure_leaves_many_or_large_rooms_in_steps_and_a_deletion_at_once() {
+    let names: Vec<String> = (1..50).map(|n| format!("u{n}")).collect();
+    let mut large = world_with(&[], 0);
+    for name in &names {
+        apply_lines(&mut large, &[&format!("create-user {name}")]);
+    }
+    let names = names.join(",");
+    for n in 0..22 {
+        apply_lines(&mut large, &[&format!("@ada create-room a{n} group members={names}")]);
+    }
+    let rooms = |world: &World| count(world, |key| matches!(key, Key::Member(it) if it.user == "ada"));
+    for mut erased in [world_with(&[], 52), large] {
+        let mut deleted = erased.clone();
+        apply_lines(&mut deleted, &["delete-user ada"]);
+        apply_lines(&mut erased, &["erase-user ada"]);
+        assert_eq!([rooms(&deleted), rooms(&erased)], [0, 2]);
+        finish(&mut erased, 0);
+        assert_eq!(rooms(&erased), 0);
+    }
+}
+
+#[test]
 fn three_kinds_of_work_take_turns() {
     let mut world = world_with(&["matrix-enable x", "create-room old group"], 200);
     apply_lines(
