@@ -2,7 +2,7 @@
 
 import pytest
 
-from people import CLIENT_V1, ok, related, text
+from people import CLIENT_V1, ROOT, ok, related, text
 from test_finding import search
 from test_sliding_sync import Connection, window
 
@@ -91,6 +91,14 @@ def test_a_reply_keeps_nothing_of_other_users(ada, room):
 def test_v1_gets_sanitised_html(ada, room):
     send(ada, room, formatted("a", "<b onclick=x><img src=x onerror=y alt=a>"))
     assert v1_view(ada, ada.last_message(room)) == ("a", "<b>a</b>")
+
+
+def test_an_import_keeps_sanitised_html(ada, room):
+    for html, kept in [("<b onclick=x>a &lt; b", "<b>a &lt; b</b>"), ("<script>", None), (7, None)]:
+        message = {"text": "a < b", "sent_at": "2020-01-01T00:00:00Z", "attributes": {"matrix_html": html}}
+        assert ada.request("POST", f"{room.v1}/messages", {"messages": [message]}).status_code == 403
+        ok(ROOT.request("POST", f"{room.v1}/messages", {"messages": [message]}))
+        assert v1_view(ada, ada.last_message(room)) == ("a < b", kept)
 
 
 def test_v1_cannot_set_the_html(ada, room):

@@ -449,7 +449,7 @@ fn send_one<V: View>(
         kind,
         client_id: message.client_id,
         reply_to: message.reply_to,
-        attributes: formatting::without_forged_html(context, message.attributes)?,
+        attributes: formatting::of_new_message(context, message.attributes, is_import)?,
         text: Some(message.text),
         edited_at_ms: None,
         redacted_at_ms: None,

@@ -51,6 +51,20 @@ pub(crate) fn without_forged_html<V: View>(
     }
 }
 
+/// Like [`without_forged_html`], but an import keeps its HTML, sanitised. Only admins import, and they own the checks.
+pub(super) fn of_new_message<V: View>(
+    context: &Context<'_, V>,
+    all: Option<String>,
+    is_import: bool,
+) -> Result<Option<String>, Fatal> {
+    if !is_import || context.version < FORMATTING || context.writes_own_events() {
+        return without_forged_html(context, all);
+    }
+    let html = html_in(all.as_deref()).and_then(|html| serde_json::from_str::<String>(html).ok());
+    let safe = html.as_deref().map(safe_html::sanitize);
+    with_html(all, safe.as_deref().filter(|safe| !safe.is_empty()))
+}
+
 /// Returns the HTML as a JSON string.
 pub(crate) fn html_in(all: Option<&str>) -> Option<&str> {
     attributes::value_of(all.filter(|all| all.contains(HTML))?, HTML)
