@@ -11,7 +11,7 @@ use crate::config::{Config, ROUND_TRIP_MS_MAX, Timers};
 /// The number of measurements kept per peer. Only the shortest counts, because a busy machine may have delayed the
 /// others.
 const SAMPLES_MAX: usize = 5;
-/// The minimum number of measurements for a peer before the node warns that the round trip is too long.
+/// The minimum number of measurements without load before the node warns that a peer is too far away.
 const SAMPLES_MIN: usize = 3;
 /// The warning about a long round trip recommends a value to configure. That value is the measured round trip, rounded
 /// up to the next multiple of this many milliseconds.
@@ -27,6 +27,8 @@ pub struct RoundTrips {
 #[derive(Debug, Default)]
 struct Recent {
     by_peer: BTreeMap<u64, VecDeque<Duration>>,
+    /// The number of measurements of each peer since this node was last under load.
+    since_load: BTreeMap<u64, usize>,
     /// The longest round trip that a warning has advised to configure so far.
     advised_ms: u64,
 }
@@ -52,6 +54,12 @@ impl RoundTrips {
             of_peer.pop_front();
         }
         of_peer.push_back(took);
+        *recent.since_load.entry(peer).or_default() += 1;
+    }
+
+    /// Notes that the measurements so far may include time in queues, and so do not prove a distance.
+    pub(crate) fn note_load(&self) {
+        self.recent().since_load.clear();
     }
 
     /// Returns the round trip within which `count` of these peers answer, or zero if that is not known.
@@ -69,12 +77,8 @@ impl RoundTrips {
     /// grows.
     pub fn advice(&self) -> Option<String> {
         let mut recent = self.recent();
-        let shortest =
-            |of_peer: &VecDeque<Duration>| of_peer.iter().min().copied().filter(|_| of_peer.len() >= SAMPLES_MIN);
-        let far = recent
-            .by_peer
-            .iter()
-            .filter_map(|(peer, of_peer)| Some((shortest(of_peer)?, *peer)));
+        let known = recent.since_load.iter().filter(|(_, count)| **count >= SAMPLES_MIN);
+        let far = known.filter_map(|(peer, _)| Some((*recent.by_peer.get(peer)?.iter().min()?, *peer)));
         let (took, peer) = far.max()?;
         // A round trip slightly above the expected one does no harm.
         if took * 2 <= self.heartbeat_interval {
@@ -162,5 +166,12 @@ mod tests {
         let round_trips = round_trips();
         measure(&round_trips, 2, &[80, 200, 2, 90, 100]);
         assert_eq!(round_trips.advice(), None);
+        measure(&round_trips, 2, &[38; SAMPLES_MAX]);
+        round_trips.note_load();
+        for _ in 0..SAMPLES_MIN {
+            assert_eq!(round_trips.advice(), None);
+            measure(&round_trips, 2, &[38]);
+        }
+        assert!(round_trips.advice().is_some(), "the delay has outlasted the load");
     }
 }

@@ -24,6 +24,8 @@ const POLL_TIMEOUT: Duration = Duration::from_millis(400);
 /// The time-out in network round trips, used if it exceeds `POLL_TIMEOUT`. Dialling, the handshake and the request take
 /// one each.
 const POLL_ROUND_TRIPS: u32 = 6;
+/// If a poll starts later than this, the node is short of CPU time. That shows load other than writes.
+const LATENESS_MAX: Duration = Duration::from_millis(5);
 
 impl<S: StateStore> NodeCore<S> {
     pub(crate) async fn poll_members(&self) -> MemberPoll {
@@ -70,11 +72,16 @@ pub async fn poll_members_while_leading<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut absent = AbsentNodes::default();
     let mut disks = LowDisks::default();
     let mut leadership = core.server_changes.clone();
+    let mut due = Instant::now();
     loop {
         drop(leadership.borrow_and_update());
         let mut pause = POLL_INTERVAL;
         if core.leads() {
+            let was_loaded = due.elapsed() > LATENESS_MAX || core.proposer.is_busy();
             let member_poll = core.poll_members().await;
+            if was_loaded || core.proposer.is_busy() {
+                core.round_trips.note_load();
+            }
             core.proposer.set_round_trip(core.round_trip_to_majority(&member_poll));
             raising.on_poll(&core, &member_poll);
             absent.on_poll(&core, &member_poll);
@@ -90,8 +97,9 @@ pub async fn poll_members_while_leading<S: StateStore>(core: Arc<NodeCore<S>>) {
             disks.on_following(&core);
             absent = AbsentNodes::default();
         }
+        due = Instant::now() + pause;
         tokio::select! {
-            () = tokio::time::sleep(pause) => {}
+            () = tokio::time::sleep_until(due) => {}
             changed = leadership.changed() => if changed.is_err() { return },
         }
     }
