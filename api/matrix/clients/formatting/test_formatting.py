@@ -96,8 +96,8 @@ def test_v1_gets_sanitised_html(ada, room):
 def test_an_import_keeps_sanitised_html(ada, room):
     for html, kept in [("<b onclick=x>a &lt; b", "<b>a &lt; b</b>"), ("<script>", None), (7, None)]:
         message = {"text": "a < b", "sent_at": "2020-01-01T00:00:00Z", "attributes": {"matrix_html": html}}
-        assert ada.request("POST", f"{room.v1}/messages", {"messages": [message]}).status_code == 403
-        ok(ROOT.request("POST", f"{room.v1}/messages", {"messages": [message]}))
+        assert ada.request("POST", f"{room.v1}/messages/batch", {"messages": [message]}).status_code == 403
+        ok(ROOT.request("POST", f"{room.v1}/messages/batch", {"messages": [message]}))
         assert v1_view(ada, ada.last_message(room)) == ("a < b", kept)
 
 
