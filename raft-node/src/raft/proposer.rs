@@ -86,7 +86,7 @@ type Answer = oneshot::Sender<Result<Outcome, ProposeError>>;
 /// Returns the user who has sent an encoded envelope.
 type FindUser = Arc<dyn Fn(&[u8]) -> User + Send + Sync>;
 /// Calls [`StateStore::write_pause`].
-type StorePause = Arc<dyn Fn() -> Duration + Send + Sync>;
+type StorePause = dyn Fn() -> Duration + Send + Sync;
 
 const QUEUED: u8 = 0;
 const PROPOSED: u8 = 1;
@@ -95,7 +95,8 @@ const CANCELLED: u8 = 2;
 #[derive(Clone)]
 pub struct Proposer {
     find_user: FindUser,
-    store_pause: StorePause,
+    /// The batcher has only a weak reference, so that it does not keep the store of a stopped node open.
+    store_pause: Arc<StorePause>,
     /// Commands that may be delayed to share an entry with others.
     delayable: mpsc::Sender<QueuedCommand>,
     arrived: Arc<Notify>,
@@ -164,9 +165,10 @@ impl Proposer {
     }
 
     /// Slows down heavy commands while the compactions of this state are behind.
-    pub(crate) fn with_pauses_of(self, state: impl StateStore) -> Self {
-        let store_pause: StorePause = Arc::new(move || state.write_pause());
-        Self { store_pause, ..self }
+    pub(crate) fn with_pauses_of(mut self, state: impl StateStore) -> Self {
+        self.store_pause = Arc::new(move || state.write_pause());
+        self.flow.lock().store_pause = Some(Arc::downgrade(&self.store_pause));
+        self
     }
 
     pub(crate) fn with_apply_times(self, times: ApplyTimes) -> Self {
@@ -227,10 +229,6 @@ impl Proposer {
             if large.is_none() {
                 return self.failed(ProposeError::Overloaded);
             }
-        }
-        if weight.rows > LIGHT_ROWS_MAX {
-            let pause = (self.store_pause)();
-            self.flow.lock().heavy.store_pause = pause;
         }
         let (answer, outcome) = oneshot::channel();
         let stage = Arc::new(AtomicU8::new(QUEUED));

@@ -143,6 +143,8 @@ impl<S: StateStore> Batcher<S> {
             let popped = flow.heavy.pop(light_since, now, &mut refused);
             refuse(refused);
             if let Some((taken, shares)) = popped {
+                drop(flow);
+                self.flow.pause_after(&shares, now);
                 return (taken, Some(shares));
             }
         }

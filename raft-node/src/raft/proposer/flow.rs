@@ -1,17 +1,17 @@
 //! What the callers and the batcher share, and in which of the two queues a command waits.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::QueuedCommand;
 use super::apply_times::ApplyTimes;
-use super::heavy::{Heavy, Job, QUIET, REST_FACTOR};
+use super::heavy::{Heavy, Job, QUIET, REST_FACTOR, Shares};
 use super::queue::{AGE_MAX, Queue, User, Waiting};
 use super::weight::LIGHT_ROWS_MAX;
 use super::window::Window;
+use super::{QueuedCommand, StorePause};
 
 /// If no entry was committed for this long, the queue counts as stalled rather than overloaded. A command then waits
 /// for a majority until its deadline.
@@ -30,6 +30,7 @@ pub(super) struct Flow<T> {
     pub(super) heavy: Heavy<T>,
     pub(super) window: Window,
     pub(super) apply_times: ApplyTimes,
+    pub(super) store_pause: Option<Weak<StorePause>>,
     pub(super) last_commit: Option<Instant>,
     /// The rows of the larger commands that `light` has taken since it was last empty.
     mixed_rows: u32,
@@ -88,6 +89,7 @@ impl<T> SharedFlow<T> {
             heavy: Heavy::new(now),
             window: Window::default(),
             apply_times: ApplyTimes::default(),
+            store_pause: None,
             last_commit: None,
             mixed_rows: 0,
             recent: VecDeque::new(),
@@ -97,6 +99,13 @@ impl<T> SharedFlow<T> {
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Flow<T>> {
         self.0.lock().expect("nothing panics while it holds the lock")
+    }
+
+    /// Asks the store how long to pause after the heavy entry that starts now.
+    pub(super) fn pause_after(&self, shares: &Shares, now: Instant) {
+        let ask = self.lock().store_pause.as_ref().and_then(Weak::upgrade);
+        let pause = ask.map_or(Duration::ZERO, |ask| ask());
+        self.lock().heavy.pause(shares, pause, now);
     }
 
     /// Queues the command, and returns the commands that are refused. Looks the user up only if that matters.

@@ -63,8 +63,7 @@ pub(super) struct Heavy<T> {
     /// The rows that fit into [`SHORT_ENTRY`], judged by the last entry.
     short_rows: u32,
     next_sweep: Instant,
-    /// The pause that the store asks for after a full entry. Unlike a rest, it also applies while nobody else writes.
-    pub(super) store_pause: Duration,
+    /// The end of the store's pause. Unlike a rest, it also applies while nobody else writes.
     paused_until: Instant,
 }
 
@@ -97,7 +96,6 @@ impl<T> Heavy<T> {
             rests_until: now,
             short_rows: SHORT_ROWS_MIN,
             next_sweep: now,
-            store_pause: Duration::ZERO,
             paused_until: now,
         }
     }
@@ -230,12 +228,14 @@ impl<T> Heavy<T> {
             return None;
         }
         self.entries_in_flight += 1;
-        if !self.store_pause.is_zero() {
-            self.paused_until = now + (self.store_pause * shares.rows / ENTRY_ROWS_MAX).min(REST_MAX);
-        }
         // Between distant voters, the next entry starts before the time of this one is known.
         self.rests_until = now + SHORT_ENTRY * 2 * shares.rows / self.short_rows;
         Some((commands, shares))
+    }
+
+    /// Starts the pause after an entry of [`Self::pop`]. The store asks for `pause` after a full entry.
+    pub(super) fn pause(&mut self, shares: &Shares, pause: Duration, now: Instant) {
+        self.paused_until = now + (pause * shares.rows / ENTRY_ROWS_MAX).min(REST_MAX);
     }
 
     /// Ends an entry of [`Self::pop`], and starts the rests. All users together get half of the time.

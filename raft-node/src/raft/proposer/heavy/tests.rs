@@ -1,6 +1,11 @@
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+
 use quorate_state_machine::UserId;
 
 use super::*;
+use crate::raft::proposer::StorePause;
+use crate::raft::proposer::flow::SharedFlow;
 
 const ANN: User = Some(UserId(1));
 const BOB: User = Some(UserId(2));
@@ -84,13 +89,24 @@ fn only_the_user_who_fills_the_queue_is_refused() {
 
 #[test]
 fn a_lone_user_pauses_while_the_store_is_behind() {
-    let now = Instant::now();
-    let mut heavy = Heavy::new(now);
-    for number in 0..2 {
-        heavy.push(ANN, job(number, 2 * ENTRY_ROWS_MAX, 1, now), true);
+    static PAUSE_MS: AtomicU32 = AtomicU32::new(0);
+    let ask: Arc<StorePause> = Arc::new(|| MS * PAUSE_MS.load(Ordering::Relaxed));
+    let mut now = Instant::now();
+    let flow = SharedFlow::<u32>::new(now);
+    flow.lock().store_pause = Some(Arc::downgrade(&ask));
+    for number in 0..4 {
+        flow.lock()
+            .heavy
+            .push(ANN, job(number, 2 * ENTRY_ROWS_MAX, 1, now), true);
     }
-    heavy.store_pause = MS * 100;
-    let (_, shares) = heavy.pop(None, now, &mut Vec::new()).unwrap();
-    heavy.on_result(shares, MS, now);
-    assert_eq!(heavy.ready_at(2, now), Some(now + MS * 200));
+    // The store falls behind and recovers while no command arrives.
+    for pause_ms in [0, 100, 0] {
+        PAUSE_MS.store(pause_ms, Ordering::Relaxed);
+        let (_, shares) = flow.lock().heavy.pop(None, now, &mut Vec::new()).unwrap();
+        flow.pause_after(&shares, now);
+        flow.lock().heavy.on_result(shares, MS, now);
+        let ready_at = flow.lock().heavy.ready_at(2, now);
+        now += MS * 2 * pause_ms;
+        assert_eq!(ready_at, Some(now));
+    }
 }
