@@ -9,7 +9,6 @@ import argparse
 import json
 import os
 import random
-import secrets
 import signal
 import string
 import sys
@@ -20,7 +19,7 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 from cluster import Cluster, Node, wait_until
-from marks import files_with
+from marks import files_with, new_mark
 
 PAGE = 50
 REDACTIONS = 100
@@ -162,7 +161,7 @@ class Store:
 def redact_and_erase(store: Store, messages: int, has_index: bool) -> None:
     store.erase("erasure after filling")
     store.set_erase_within("48h")
-    mark, marked = f"mark{secrets.token_hex(8)}", []
+    mark, marked = new_mark(), []
     for path in random.choices(store.paths, k=REDACTIONS):
         marked.append(f"{path}/{store.client.call('POST', path, {'text': mark})['seq']}")
         store.add(messages // REDACTIONS)
