@@ -93,11 +93,11 @@ def facts(route: Route, usual: Usual, common: Json) -> Iterator[str]:
     taken = {key for key in route.parameters if key in common and common[key]["in"] != "path"}
     for label, keys in [("Also takes", taken - usual.parameters), ("Does not take", usual.parameters - taken)]:
         if keys:
-            yield f"{label} {codes(common[key]['name'] for key in sorted(keys))}."
+            yield f"{label} the common parameter{'s' * (len(keys) > 1)} {codes(common[key]['name'] for key in sorted(keys))}."
     if errors := route.errors - usual.errors:
-        yield f"Further errors: {', '.join(sorted(errors))}."
+        yield f"Errors besides the usual ones: {', '.join(sorted(errors))}."
     if route.operation.get("x-quorate-in-transactions"):
-        yield "Can be part of a transaction."
+        yield "Can be part of a transaction (`POST /v1/txn`)."
     if "security" not in route.operation:
         yield "A public route."
     yield f"Operation: `{route.operation['operationId']}`."
@@ -106,8 +106,10 @@ def facts(route: Route, usual: Usual, common: Json) -> Iterator[str]:
 def shared_section(usual: dict[str, Usual], common: Json, headers: Json) -> Iterator[str]:
     yield "## What routes share"
     yield (
-        "Public routes are marked, and take no session token. Of the others, *reads* use GET and *writes* use another method.\n"
-        "A route takes the parameters of its kind unless it says otherwise. Not every route returns every usual error or header.\n"
+        "There are three kinds of routes. *Public routes* take no session token, and are marked as public.\n"
+        "All other routes are *reads* if they use GET, and *writes* if they do not.\n"
+        "The table lists the common parameters and the usual errors of each kind.\n"
+        "A route may return only some of the usual errors and headers.\n"
         f"The body of an error is a {link('Problem', TYPES)}."
     )
     rows = [
@@ -137,10 +139,14 @@ def routes_page(document: Json) -> Iterator[str]:
 
     yield "# All routes"
     yield (
-        f"This page and [All types]({TYPES}), which has the fields, show what a node serves at `/openapi.json`.\n"
+        f"This page lists the routes in a node's `/openapi.json`. [All types]({TYPES}) lists the fields of their bodies.\n"
         "[HTTP API](../API.md) and [The bus](../BUS.md) explain how to use the routes."
     )
     yield description(document["info"])
+    yield (
+        "*Root* is the built-in administrator. A *service* is a user with the role `service`, which is for trusted programs.\n"
+        "A *seq* is a message's number in its room. A user's *feed* is the stream of events from all their rooms."
+    )
     yield " ·\n".join(map(link, topics))
     yield from shared_section(usual, common, components["headers"])
     for topic in topics:
@@ -152,5 +158,5 @@ def routes_page(document: Json) -> Iterator[str]:
             yield "\n".join(f"- {fact}" for fact in facts(route, usual[route.kind], common))
     yield "## Requests that a node sends"
     for hook in document["webhooks"].values():
-        answers = (f"{status}: {description(answer)}" for status, answer in hook["post"]["responses"].items())
+        answers = (f"If the receiver answers with {status}: {description(answer)}" for status, answer in hook["post"]["responses"].items())
         yield sentences(f"{prose(hook['post']['summary'])}: {content_of(hook['post']['requestBody'])}", *answers)

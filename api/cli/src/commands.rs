@@ -21,7 +21,7 @@ use crate::{bench, import, undo};
 pub enum ClientCommand {
     /// Send a message, or send each line of standard input as a message
     Send(send::Send),
-    /// Send a message later, and list or cancel such messages
+    /// Schedule a message, and list or cancel scheduled messages
     #[doc(hidden)]
     #[command(subcommand)]
     Later(later::Later),
@@ -102,10 +102,10 @@ pub enum ClientCommand {
     /// Manage groups of users; mentioning a group mentions its members
     #[command(subcommand)]
     Group(mentions::Group),
-    /// Invite and ban users, redact all of a user's messages, and file and handle reports
+    /// Invite and ban users, redact all of a user's messages, and report messages or review reports
     #[command(subcommand)]
     Moderate(moderation::Moderate),
-    /// List the deleted rooms and users that can be restored, and set the time limit (admins only)
+    /// List the deleted rooms and users that can be restored, and set how long that is possible (admins only)
     #[command(subcommand)]
     Undo(undo::Undo),
     /// Export a room's messages as JSON lines
@@ -116,13 +116,13 @@ pub enum ClientCommand {
     /// Show and change what users and guests may do (admins only)
     #[command(subcommand)]
     Policy(policy::Policy),
-    /// Show and change whether all nodes must run with accounts on (admins only)
+    /// Show and change whether all nodes must require authentication (admins only)
     #[command(subcommand)]
     Auth(enforcement::Auth),
     /// Set up e-mail, and confirm your address
     #[command(subcommand)]
     Mail(mail::Mail),
-    /// Let people use these rooms with Matrix clients (admins only)
+    /// Let people use the cluster's rooms with Matrix clients (admins only)
     #[command(subcommand)]
     Matrix(matrix::Matrix),
     /// Have a service check messages before they are stored (admins only)

@@ -30,7 +30,7 @@ const TIME_MAX: Duration = Duration::from_hours(24 * 36_500);
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum Undo {
-    /// List the deleted rooms and users that can come back
+    /// List the deleted rooms and users that can still be restored
     List,
     /// Show or set how long a deletion can be undone
     Time {

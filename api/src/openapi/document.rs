@@ -13,10 +13,10 @@ use super::schemas::Schemas;
 use crate::http::operation::{BodyKind, Content, Operation, REDIRECT, ResponseSpec, RouteKind};
 use crate::http::problem::KindExt;
 
-const ABOUT: &str = "A replicated chat store. Any node can serve any request. Fields without a value are omitted, \
-                     never null. Requests with unknown fields are refused, but responses may gain new fields. An \
-                     unlisted path returns 404, and an unlisted method returns 405 with `Allow`. See docs/API.md \
-                     and docs/BUS.md for details.";
+const ABOUT: &str = "A replicated chat store. Send requests to any node, unless a route says otherwise. Fields \
+                     without a value are omitted, never null. Requests with unknown fields are refused, but \
+                     responses may gain new fields. An unlisted path returns 404, and an unlisted method returns \
+                     405 with `Allow`. See docs/API.md and docs/BUS.md for details.";
 
 pub(super) const OCTET_STREAM: &str = "application/octet-stream";
 
@@ -111,7 +111,9 @@ impl Writer {
             if rule == BodyKind::MergePatch {
                 body["content"]["application/merge-patch+json"] = content;
                 body["description"] =
-                    "RFC 7396: omitted fields are kept, null removes a value, and attributes merge recursively.".into();
+                    "The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value, \
+                     and attributes merge recursively."
+                        .into();
             }
             written["requestBody"] = body;
         }

@@ -26,7 +26,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(
                 wire::LIST_DELETIONS,
-                "List the deleted rooms and users that can come back",
+                "List the deleted rooms and users that can still be restored",
             )
             .errors(&[Code::Forbidden])
             .list(),

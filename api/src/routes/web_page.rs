@@ -111,7 +111,7 @@ pub(super) fn routes(mut table: Table) -> Table {
         table = table.add(operation, move |call: Call| async move { asset(&call, name) });
     }
     table.add(
-        Operation::probe(PAGE_FILE, "Another file of the page")
+        Operation::probe(PAGE_FILE, "Any other file that the chat page loads")
             .segment::<String>("asset", "The file's name, which differs between builds.")
             .asset("*/*"),
         async |call: Call| asset(&call, &call.text("asset")?),

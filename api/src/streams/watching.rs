@@ -23,7 +23,8 @@ use crate::streams::sse;
 
 /// The OpenAPI description of such a stream.
 pub(crate) const DESCRIPTION: &str = "Server-Sent Events. Sends the current state at once, and again after each change. \
-    Intermediate states may be skipped. A comment every 10 s confirms that the last event is still current.";
+                         Intermediate states may be skipped. While nothing changes, the stream sends an SSE comment \
+                         line every 10 s.";
 
 /// The delay before a stream retries a read that the node could not serve.
 const RETRY_AFTER: Duration = Duration::from_millis(500);

@@ -16,7 +16,8 @@ Examples:
   quorate erase             # erase now, and wait for all nodes
   quorate erase --status    # show how far the nodes are with the latest erasure
 
-All deletions so far become final: what `quorate undo list` shows can no longer come back.
+All deletions so far become final: the rooms and users in `quorate undo list` can no longer be
+restored.
 
 Each node rewrites its data and keeps serving requests meanwhile. The command waits without a limit
 unless --timeout is given. The nodes continue if the command is interrupted or times out.

@@ -15,9 +15,9 @@ const EXAMPLES: &str = "Examples:
   quorate key list build-bot
   quorate key revoke build-bot 4711
 
-A key is a token that acts as its user. It stops working when you revoke it, or when the user's password changes. A key
-that an admin created for another user also stops working when that admin loses the admin role. Keys that root created
-do not depend on any admin.";
+A key is a token that acts as its user. It stops working when you revoke it, or when the user's
+password changes. A key that an admin created for another user also stops working when that admin
+loses the admin role. To avoid that, create the key with the root token.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]

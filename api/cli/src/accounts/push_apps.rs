@@ -17,14 +17,16 @@ const EXAMPLES: &str = "Examples:
   quorate notify app put ios --apple AuthKey_ABC123DEFG.p8 --team-id DEF123GHIJ --topic org.example.chat
   quorate notify app test ios 5f3a9c
 
-Firebase's file: in its console, open Project settings, then Service accounts, and generate a private key.
-Apple's file: under Certificates, Identifiers & Profiles, create a key with the push service (APNs).
-The cluster stores the key for all nodes, and never shows it. Each phone registers its token with the app's name.";
+To get the file for --firebase, go to the Firebase console, open Project settings, then Service
+accounts, and generate a private key. To get the file for --apple, create an APNs key in your Apple
+developer account, under Certificates, Identifiers & Profiles. The cluster stores the key for all
+nodes, and never shows it. When a phone registers for notifications, it gives the app name that you
+chose here.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum PushApps {
-    /// Store or replace the credentials of an app; its devices stay
+    /// Store or replace the credentials of an app; its phones stay registered
     #[command(after_help = EXAMPLES)]
     Put(Box<PutApp>),
     /// Send a test notification, and say why if the service refuses it
@@ -36,7 +38,7 @@ pub enum PushApps {
     },
     /// List the apps, without their keys
     List,
-    /// Delete the credentials of an app; its devices stay, and get nothing
+    /// Delete the credentials of an app; its phones stay registered, but get no notifications
     Delete {
         /// Name of the app
         app: String,

@@ -22,19 +22,20 @@ const EXAMPLES: &str = "Examples:
   quorate user list --output json";
 
 const ERASE: &str = "\
-It redacts the user's messages, and removes their reactions, files, invitations, reports, hooks and name
-everywhere. A room that the user created is deleted too, if it has at most 1000 messages and nobody else has written in
-it. Public and group rooms stay if they have other members. Erasing a user cannot be undone. The command waits until the
-cluster has finished; the work goes on if you interrupt it.
-Afterwards, `quorate erase` removes the old data from the disks.
+The command redacts the user's messages, and removes their reactions, files, invitations, reports
+and room hooks. The user's name is replaced with `(erased)`, but stays in room names and in texts
+that others wrote. Some rooms that the user created are deleted too: direct rooms, and rooms without
+other members. But a room stays if somebody else has written in it, or if it has over 1000 messages.
+Erasing a user cannot be undone. The command waits until the cluster has finished; the work goes on
+if you interrupt it. Afterwards, `quorate erase` removes the old data from the disks.
 
 Examples:
   quorate user erase mallory
   quorate user erase alice --id 42      # alice has already deleted the account";
 
 const EXPORT: &str = "\
---zip writes the complete export: the account, all messages with their earlier texts, reactions, reports
-and uploaded files. Give this one to a person who asks for their data.
+--zip writes the complete export: the account, all messages with their earlier texts, reactions,
+reports and uploaded files. Give the zip file to a person who asks for their data.
 
 --dir writes the account and the messages in a form that `quorate import` reads.
 user.json contains the user's profile, rooms, settings, and the data that their apps have stored.
@@ -108,8 +109,8 @@ pub enum User {
         #[arg(long, conflicts_with = "no_password")]
         password_stdin: bool,
         /// New role. `user`: an ordinary user. `service`: a trusted program, which may also read the feed of all
-        /// changes and use records, hooks and the service registry. `admin`: has all rights of root, the built-in
-        /// administrator
+        /// changes and use records, hooks and the service registry. `admin`: has almost all rights of root, the
+        /// built-in administrator
         #[arg(long, value_parser = ["user", "service", "admin"])]
         role: Option<String>,
         /// Whether the user is a guest, who has only the rights that `quorate policy show` lists for guests
@@ -134,7 +135,7 @@ pub enum User {
         #[arg(long, env = "QUORATE_RESET_TOKEN", hide_env_values = true, value_name = "TOKEN")]
         reset_token: String,
     },
-    /// Export everything that is stored about a user (that user and admins only)
+    /// Export a user's personal data (that user and admins only)
     #[command(after_help = EXPORT)]
     Export {
         user: String,
@@ -156,12 +157,13 @@ pub enum User {
         #[arg(long, num_args = 2, value_names = ["ISSUER", "SUBJECT"])]
         remove: Vec<String>,
     },
-    /// Delete a user; their messages stay. From cluster version 6 on, an admin can undo that for a while
+    /// Delete a user; their messages stay. From cluster version 6 on, an admin can undo the deletion, by default for a
+    /// day
     Delete { user: String },
     /// Bring a deleted user back, with their password and rooms (admins only)
     #[doc(hidden)]
     Undelete(Undelete),
-    /// Delete a user and all that they made, and remove their name everywhere (admins only)
+    /// Permanently delete a user together with their messages and files (admins only)
     #[command(after_help = ERASE)]
     Erase {
         user: String,
@@ -169,7 +171,7 @@ pub enum User {
         #[arg(long, value_name = "NUMBER")]
         id: Option<u64>,
     },
-    /// List the running and the finished erasures (admins only)
+    /// List the users who are being erased or have been erased (admins only)
     Erasures,
     /// Suspend a user: neither the user nor their programs can act until the suspension ends (admins only)
     Suspend {

@@ -34,8 +34,9 @@ Messages are sent at --rate, to each node in turn. Each round removes the leader
 leadership transfer (--transfer) or with --kill-command, and then waits until all nodes are ready
 again. Your commands are run by sh, with the leader's id in QUORATE_BENCH_LEADER.
 
-A round's gap is the longest time during which no message was acknowledged. At the end, all rooms
-are read back. The command exits with 1 if an acknowledged message is missing."#;
+For each round, the command reports the gap: the longest time during which no message was
+acknowledged. At the end, all rooms are read back. The command exits with 1 if an acknowledged
+message is missing."#;
 
 #[derive(Debug, clap::Args, Serialize)]
 #[command(after_help = EXAMPLES)]

@@ -67,7 +67,8 @@ const MIXED_EXAMPLES: &str = "Examples:
 
 The mix follows the request statistics that Zulip publishes. Of every 888 requests, 440 poll a room
 for changes (Zulip's GET /events), 413 read a room's details (in place of Zulip's presence, upload
-and page-load requests), 30 read the newest page, and 5 send a message. Streams are open meanwhile.
+and page-load requests), 30 read the newest page, and 5 send a message. Subscribers keep streams
+open during the run.
 https://zulip.readthedocs.io/en/stable/subsystems/performance.html";
 
 #[derive(Debug, clap::Args, Serialize)]

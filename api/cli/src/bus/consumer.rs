@@ -26,9 +26,9 @@ Examples:
   quorate consumer dead mailer                 # list changes that failed too often
   quorate consumer requeue mailer
 
-Admins and services can use consumer groups. A bot can use only the group that has its name. The
-cluster remembers each group's position. Each change is delivered at least once, to one member of
-the group, and in order within its room.";
+Admins and services can use consumer groups. A bot can use one group, whose name must be the bot's
+user name. The cluster remembers each group's position. Each change is delivered at least once, to
+one member of the group, and in order within its room.";
 
 const PUT_EXAMPLES: &str = "\
 Examples:

@@ -14,8 +14,8 @@ const EXAMPLES: &str = "Examples:
   quorate inbox --attribute status:open
   quorate tail                     # follow new messages in all of these rooms
 
-The column IN THREADS counts the unread replies in the threads that you follow. The number after @ counts your unread
-mentions in threads.";
+The column IN THREADS counts the unread replies in the threads that you follow. In that column, the
+number after @ counts your unread mentions.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

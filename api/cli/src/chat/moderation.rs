@@ -61,7 +61,7 @@ pub enum Moderate {
     },
     /// Close a report, using its number from `moderate reports` (admins only)
     Close { report: u64 },
-    /// Take a report off a room's list; it stays open for the admins
+    /// Hide a report from the room's moderators; it stays open for the admins
     Dismiss { room: String, report: u64 },
 }
 

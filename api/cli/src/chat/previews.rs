@@ -17,7 +17,7 @@ pub enum Previews {
     Status,
     /// Turn previews on. The leader node then fetches the first link of each new message
     On,
-    /// Fetch no more links. Existing previews stay
+    /// Turn previews off. Existing previews stay
     Off,
     /// Show the title of a message's preview
     Show(PreviewOf),

@@ -121,7 +121,7 @@ pub enum Room {
     /// Print the name of the room for your notes, and create it if there is none
     #[doc(hidden)]
     Notes {},
-    /// Delete a room and its messages. From cluster version 6 on, an admin can undo that for a while
+    /// Delete a room and its messages. From cluster version 6 on, an admin can undo the deletion, by default for a day
     Delete { room: String },
     /// Bring a deleted room back, with its members and messages (admins only)
     #[doc(hidden)]

@@ -18,7 +18,8 @@ const EXAMPLES: &str = "Examples:
   quorate follow lobby 17 --as alice                 # notify alice of its replies, and count them in the inbox
   quorate read lobby --thread 17 --as alice          # mark its replies as read
 
-You also follow a thread by writing its first message, by replying in it, and by being mentioned in it.";
+You follow a thread automatically if you wrote its first message, reply in it, or are mentioned in
+it.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

@@ -13,9 +13,9 @@ use crate::terminal::output::{Output, escape_name, escape_text};
 const EXAMPLES: &str = "Example:
   quorate matrix service add registration.yaml
 
-A bridge writes this file itself. Every node must be able to reach the `url` in the file. If that is a private address,
-allow it with the nodes' --outgoing-allow.
-The service can act as every user in its namespaces, and gets the events of all rooms that one of them is in.
+A bridge writes this file itself. Every node must be able to reach the `url` in the file. If that is
+a private address, allow it with the nodes' --outgoing-allow. The service can act as any user who
+matches the `namespaces` in the file. It receives the events of those users' rooms.
 
 Adding a service again replaces its registration. It also resumes a service that was paused by
 restoring a backup.";

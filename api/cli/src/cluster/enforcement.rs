@@ -10,7 +10,7 @@ use crate::terminal::output::Output;
 const HELP: &str = "\
 Once all nodes have run with --auth on, a node without that setting serves no clients.
 
-To turn accounts off:
+To turn authentication off:
   quorate auth off      # then restart the nodes one at a time, without --auth on";
 
 #[derive(Debug, clap::Subcommand)]
@@ -18,7 +18,7 @@ To turn accounts off:
 pub enum Auth {
     /// Show whether all nodes must run with --auth on
     Status,
-    /// Allow nodes to serve without --auth on. They then treat everybody as root
+    /// Allow nodes to serve without --auth on. Anybody can then act as root, the administrator
     Off(Confirmation),
     /// Undo `auth off`, so that nodes must run with --auth on again
     On,

@@ -16,10 +16,10 @@ const EXAMPLES: &str = "Examples:
   quorate file store s3://acme-chat/files      # move them to a bucket
   quorate file store nodes                     # move them back, and delete them from the bucket
 
-This command does not access the bucket; the nodes do. So start every node with AWS_ACCESS_KEY_ID,
+The nodes access the bucket, so they need its credentials. Start every node with AWS_ACCESS_KEY_ID,
 AWS_SECRET_ACCESS_KEY, AWS_REGION and, for a store other than Amazon's, AWS_ENDPOINT_URL.
 
-The cluster keeps serving meanwhile. If you interrupt the command, the move goes on.";
+The cluster keeps serving while the files move. If you interrupt the command, the move goes on.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

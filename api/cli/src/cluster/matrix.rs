@@ -17,8 +17,8 @@ const NEEDS_AUTH: &str = "Matrix clients sign in with passwords: start the nodes
 const EXAMPLES: &str = "Example:
   quorate matrix enable example.com      # the user ada becomes @ada:example.com
 
-The nodes must run with --auth on. The server name is final, and the API cannot be disabled again.
-Quorate does not federate: its users talk only to each other.
+The nodes must run with --auth on. The server name cannot be changed later, and the API cannot be
+disabled again. Quorate does not federate: its users talk only to each other.
 
 The cluster keeps serving while the existing rooms are prepared. The preparation continues if you interrupt the
 command.";

@@ -54,19 +54,20 @@ nick are encoded as %XX. Missing users are created, and so is the room (as a pub
 lines are not imported, but they count when lines are numbered. A file with no recognisable IRC line
 is refused. With --raw, any text file is accepted, and blank lines are imported too.
 
-Times are read as UTC. The date comes from the log itself, from --date, or from the file name.
-A log with any hour of 00 or above 12 is taken to use a 24-hour clock. In such a log, a step back
-of more than 2 hours means that midnight has passed. A smaller step means that the clock was
-adjusted, and the date stays the same. Other logs are taken to use a 12-hour clock, where each
-step back means that noon or midnight has passed.
+Times are read as UTC. The date comes from the log itself, from --date, or from the file name. The
+log is read with a 24-hour clock if any hour in it is 00 or above 12, and otherwise with a 12-hour
+clock. In a 24-hour log, a new day begins when a line's time is over 2 hours earlier than the
+previous line's. A smaller jump backwards counts as a clock adjustment on the same day. In a 12-hour
+log, every jump backwards means that noon or midnight has passed.
 
 You can import a growing log repeatedly: only new lines are sent, and an interrupted import resumes
 where it stopped. Lines are identified by file name and line number, so a different log with the
 same file name cannot be imported into the same room. If the file changed in the last 5 minutes and
 its last line has no line ending, that line may be incomplete and is left for the next run.
 
---threads names a file that says which log lines reply to which. A line that is not a reply starts
-a thread with all its direct and indirect replies. Lines already in the room are not changed.
+--threads names a file that says which log lines reply to which. Each conversation becomes one
+thread: its first line, the replies to that line, the replies to those, and so on. Lines already in
+the room are not changed.
 
 Examples:
   quorate import irc 2004-11-15.log --room ubuntu
@@ -78,12 +79,12 @@ const JSONL_HELP: &str = "\
 Reads the output of `quorate export`, or any other file with one JSON message per line:
   {\"sender\": \"ada\", \"sent_at\": \"2025-11-03T09:00:00Z\", \"text\": \"hello\"}
 Optional fields are kind, client_id, attributes, mentions, seq (the message's number), reply_to and
-thread. The last two hold the seq of an earlier line. Missing users are created, and so is the room
-(as a public room).
+thread. The fields reply_to and thread hold the seq of an earlier line. Missing users are created,
+and so is the room (as a public room).
 
-An export that starts at the first message keeps its seqs if it is imported into an empty room. A
-redacted message is imported with an empty text, so that later messages keep their seqs. Exports do
-not contain attached files; use `quorate backup` to save those. To attach files that you have
+If you import a room's complete history into an empty room, the messages keep their numbers. A
+redacted message is imported with an empty text, so that later messages keep their numbers. Exports
+do not contain attached files; use `quorate backup` to save those. To attach files that you have
 uploaded, list their ids in file_ids.
 
 The whole file is checked first. If a line is invalid, it is reported and nothing is imported. To

@@ -56,11 +56,11 @@ pub struct BackupSchedule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Time")]
     pub base_at: Option<String>,
-    /// When the cluster last proved its backups by restoring them.
+    /// When the cluster last tested its backups with a successful trial restore.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Time")]
     pub proven_at: Option<String>,
-    /// What the nodes are failing at.
+    /// The steps of the backup that currently fail.
     pub problems: Vec<BackupProblem>,
 }
 

@@ -143,7 +143,7 @@ pub struct Refill {
     pub from: Option<u64>,
 }
 
-/// A request to skip the commands of a log entry that the cluster cannot apply.
+/// A request to skip the failing writes in an entry of the Raft log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]

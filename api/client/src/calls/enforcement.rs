@@ -11,7 +11,7 @@ use crate::error::Error;
 pub struct AuthRule {
     /// Whether a node without `--auth on` refuses to serve.
     pub required: bool,
-    /// Whether an admin has allowed nodes without accounts, and no such node has been seen since.
+    /// Whether an admin has allowed nodes without `--auth on`. It becomes false once such a node is seen.
     pub waived: bool,
 }
 

@@ -37,7 +37,7 @@ pub struct RoomDeletion {
     pub room_id: u64,
 }
 
-/// The seqs up to which a member has received and read the room's messages.
+/// The message numbers up to which a member has received and read the room's messages.
 #[derive(Debug, JsonSchema)]
 #[non_exhaustive]
 pub struct ReceiptChange {
@@ -68,7 +68,7 @@ pub struct UserDeletion {
     pub deleted: bool,
 }
 
-/// A private part of a user's account has changed.
+/// A user's sessions, private data or invitations have changed.
 #[derive(Debug, JsonSchema)]
 #[non_exhaustive]
 pub struct AccountChange {

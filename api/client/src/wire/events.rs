@@ -186,7 +186,7 @@ pub struct ReadEvent {
     pub marked_unread: Option<u64>,
 }
 
-/// The seqs up to which a member has received and read the room's messages.
+/// The message numbers up to which a member has received and read the room's messages.
 #[derive(Debug, JsonSchema)]
 pub struct ReceiptEvent {
     #[schemars(with = "schema::Name")]
@@ -248,7 +248,8 @@ pub struct TypingEvent {
     pub typing: bool,
 }
 
-/// The caller changed a value under `/v1/me/data`. The key `scheduled-messages` also reports changes of `/v1/me/scheduled`.
+/// The caller changed a value under `/v1/me/data`. When the caller's scheduled messages change, this event is sent with
+/// the key `scheduled-messages`.
 #[derive(Debug, JsonSchema)]
 pub struct DataEvent {
     pub key: String,
@@ -274,7 +275,8 @@ pub struct FeedPlace {
     pub rev: u64,
 }
 
-/// The feed's position has expired. Load the overview again and follow from its position.
+/// The feed cannot resume, because the requested position is too old. Load `/v1/overview` again, and open the feed at
+/// the position that it returns.
 #[derive(Debug, JsonSchema)]
 pub struct FeedExpired {
     #[schemars(with = "schema::Rev")]

@@ -57,7 +57,7 @@ words! {
         "type": "string", "minLength": 1, "maxLength": 64, "pattern": NAME_PATTERN,
         "format": "quorate-kind", "examples": ["text"]
     }
-    /// An id that a device chooses for its part in one call. Use a new random one for each start or join.
+    /// An id that identifies a device in a call. Choose a new random id each time you start or join a call.
     Peer {"type": "string", "pattern": "^[A-Za-z0-9_-]{1,64}$", "examples": ["k3J9xQ2m"]}
     /// The text of a message: up to 64 KiB of UTF-8.
     Text { "type": "string", "maxLength": 65536, "format": "quorate-text", "examples": ["hello, everyone"] }
@@ -137,7 +137,7 @@ words! {
     LockTtl { "type": "integer", "minimum": 100, "maximum": 3_600_000, "examples": [10_000] }
     /// Milliseconds to wait for a lock. With 0, the request does not wait.
     LockWait { "type": "integer", "minimum": 0, "maximum": 3_600_000, "default": 0, "examples": [30_000] }
-    /// A fencing token. It increases with every grant and is never reset.
+    /// A fencing token: a number that increases each time a lock is acquired, and is never reset.
     Token { "type": "integer", "minimum": 0, "maximum": NUMBER_MAX, "examples": [17_592_186_044_458_u64] }
     /// The mode in which to acquire a lock: alone, or together with other shared holders.
     LockModeAsked { "type": "string", "enum": ["exclusive", "shared"], "default": "exclusive" }

@@ -64,7 +64,7 @@ pub enum SocketFrame<'a> {
     Ping(SocketPing<'a>),
 }
 
-/// A `follow` that asks for further events.
+/// A `follow` frame that also requests the optional events listed in `with`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct FollowWith<'a> {

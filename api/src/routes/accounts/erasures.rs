@@ -33,7 +33,7 @@ pub(super) fn routes(table: Table) -> Table {
     table.add(
         Operation::new(
             wire::LIST_ERASURES,
-            "List the running and the finished erasures of users",
+            "List the users whose data is being erased or has been erased",
         )
         .errors(&[Code::Forbidden])
         .list()

@@ -72,7 +72,7 @@ type Zip = ZipWriter<StreamWriter<BufWriter<Pieces>>>;
 
 pub(super) fn routes(table: Table) -> Table {
     table.add(
-        Operation::new(wire::EXPORT_USER, "Download all that is stored about a user")
+        Operation::new(wire::EXPORT_USER, "Download a user's personal data")
             .description("For that user and for admins. If the export fails after it has begun, the connection is cut.")
             .errors(&[Code::Forbidden, Code::Conflict])
             .zip(),

@@ -47,7 +47,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::REMOVE_FACTORS, "Remove all second factors of a user")
                 .description(
-                    "For the user, admins and root. The request needs a confirmed session (see `confirmSession`).",
+                    "For the user, admins and root. You may have to prove your identity first, with `POST \
+                     /v1/me/confirmation`.",
                 )
                 .errors(&[Code::Conflict]),
             async |call: Call| remove(&call, Some(call.name("user")?), Factor::All).await,
@@ -55,39 +56,48 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::ephemeral(wire::BEGIN_TOTP, "Get a secret for an authenticator app")
                 .errors(&[Code::Conflict])
-                .description("The request needs a confirmed session (see `confirmSession`), and stores nothing."),
+                .description(
+                    "The secret is not stored until you send it to `PUT /v1/me/totp`. You may have to prove your \
+                     identity first, with `POST /v1/me/confirmation`.",
+                ),
             begin_totp,
         )
         .add(
             Operation::new(wire::PUT_TOTP, "Make an authenticator app the caller's second factor")
-                .description("It replaces an earlier app, and needs a confirmed session (see `confirmSession`).")
+                .description(
+                    "It replaces an earlier app. You may have to prove your identity first, with `POST \
+                     /v1/me/confirmation`.",
+                )
                 .without_idempotency_key()
                 .errors(&[Code::Conflict, Code::Invalid]),
             put_totp,
         )
         .add(
             Operation::new(wire::REMOVE_TOTP, "Remove the caller's authenticator app")
-                .description("The request needs a confirmed session (see `confirmSession`).")
+                .description("You may have to prove your identity first, with `POST /v1/me/confirmation`.")
                 .errors(&[Code::NotFound, Code::Conflict]),
             async |call: Call| remove(&call, None, Factor::Totp).await,
         )
         .add(
             Operation::new(wire::REPLACE_RECOVERY_CODES, "Replace the caller's recovery codes")
-                .description("The request needs a confirmed session (see `confirmSession`).")
+                .description("You may have to prove your identity first, with `POST /v1/me/confirmation`.")
                 .without_idempotency_key()
                 .errors(&[Code::NotFound, Code::Conflict]),
             replace_codes,
         )
         .add(
-            Operation::new(wire::CONFIRM_SESSION, "Confirm the session for five minutes")
-                .description(
-                    "The caller proves again who they are, with a second factor or else the password. Do this after \
-                     an error whose `cause` is `confirmation`, then repeat the refused request. A wrong code gets \
-                     403.",
-                )
-                .without_idempotency_key()
-                .body_schema::<Confirmation>()
-                .errors(&[Code::NotFound, Code::Conflict]),
+            Operation::new(
+                wire::CONFIRM_SESSION,
+                "Prove the caller's identity again, before a sensitive change",
+            )
+            .description(
+                "Send a second factor, or the password if the user has no second factor. The proof is valid \
+                 in this session for five minutes. Call this route after an error whose `cause` is \
+                 `confirmation`, then repeat the refused request. A wrong code gets 403.",
+            )
+            .without_idempotency_key()
+            .body_schema::<Confirmation>()
+            .errors(&[Code::NotFound, Code::Conflict]),
             confirm,
         )
 }

@@ -43,8 +43,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::ADD_IDENTITY, "Link an external identity to a user")
                 .description(
-                    "Users prove the identity with a JWT. Admins and root may give the issuer and subject instead. \
-                     The request needs a confirmed session (see `confirmSession`).",
+                    "Users prove the identity with a JWT. Admins and root may give the issuer and subject \
+                     instead. You may have to prove your identity first, with `POST /v1/me/confirmation`.",
                 )
                 .errors(&[Kind::from(Code::Forbidden), Code::Conflict.into(), Kind::NotReady])
                 .also_in_transactions(),
@@ -53,8 +53,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::REMOVE_IDENTITY, "Unlink an external identity from a user")
                 .description(
-                    "The user's sessions stay valid. To unlink your own identity, you need a confirmed session (see \
-                     `confirmSession`).",
+                    "The user's sessions stay valid. To unlink your own identity, you may have to call `POST \
+                     /v1/me/confirmation` first.",
                 )
                 .query(&[ISSUER, SUBJECT])
                 .errors(&[Code::Forbidden, Code::Conflict])
@@ -64,9 +64,10 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::MARK_IMPORTED, "Mark an account as made by an import")
                 .description(
-                    "For admins and root. The account goes to the first person who signs in with this verified \
-                     e-mail address through an issuer that has `link_imported`. The account must still have that \
-                     address, and no other way to sign in.",
+                    "For admins and root. The mark lets a person claim the account by signing in through an \
+                     identity provider. The provider must have the setting `link_imported`, and must have \
+                     verified that the person owns `email`. The account can be claimed only while it has that \
+                     address and no other way to sign in.",
                 )
                 .errors(&[Code::Forbidden, Code::Conflict])
                 .also_in_transactions(),

@@ -33,7 +33,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Users")
         .add(
             Operation::new(wire::CREATE_INVITE_LINK, "Make an invite link")
-                .description("For admins, and for users whom the policy allows. The token is shown only once.")
+                .description("For admins, and for users whom `/v1/policy/invites` allows to invite. The token is shown only once.")
                 .without_idempotency_key()
                 .errors(&CREATION_ERRORS)
                 .responds(201),
@@ -42,15 +42,15 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::MAIL_INVITE_LINK, "Send an invite link by e-mail")
                 .description(
-                    "Admins get `already_exists` if the address belongs to an account that the invited person \
-                     cannot take over. Other callers are not told.",
+                    "Admins get `already_exists` if the person already has an account, for example one with this \
+                     confirmed address. Other callers do not learn whether the address has an account.",
                 )
                 .errors(&CREATION_ERRORS)
                 .errors(&[Code::AlreadyExists]),
             mail,
         )
         .add(
-            Operation::new(wire::LIST_INVITE_LINKS, "List the caller's open invite links")
+            Operation::new(wire::LIST_INVITE_LINKS, "List the caller's invite links that still work")
                 .description("Newest first. Admins get everybody's."),
             list,
         )
@@ -68,7 +68,7 @@ pub(super) fn routes(table: Table) -> Table {
             waiting,
         )
         .add(
-            Operation::ephemeral(wire::PREVIEW_INVITE_LINK, "Show what an invite link gives")
+            Operation::ephemeral(wire::PREVIEW_INVITE_LINK, "Show the role and rooms that an invite link offers")
                 .description(
                     "Needs no sign-in, and does not count as a use of the link. A link that does not work gets 404.",
                 )
@@ -87,20 +87,20 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::ACCEPT_INVITE_LINK, "Join the rooms of an invite link")
                 .description(
-                    "The caller's role does not change. The request counts towards the link's `uses_max` only if the \
-                     caller joins a room.",
+                    "The caller's role does not change. The request counts as a use of the link only if it adds \
+                     the caller to a room.",
                 )
                 .errors(&[Code::NotFound, Code::Conflict]),
             accept,
         )
         .section("Policy")
         .add(
-            Operation::new(wire::GET_INVITE_POLICY, "Show who may invite, and the default rooms")
+            Operation::new(wire::GET_INVITE_POLICY, "Show who may invite people, and which rooms new users join")
                 .description("For admins and root."),
             get_policy,
         )
         .add(
-            Operation::new(wire::SET_INVITE_POLICY, "Set who may invite, and the default rooms")
+            Operation::new(wire::SET_INVITE_POLICY, "Set who may invite people, and which rooms new users join")
                 .description("For admins and root.")
                 .body_schema::<NewInvitePolicy>()
                 .errors(&[Code::NotFound, Code::Conflict]),

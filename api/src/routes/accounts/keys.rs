@@ -21,8 +21,9 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::CREATE_KEY, "Create a key for a program")
                 .description(
-                    "For the user, admins and root. The request needs a confirmed session (see `confirmSession`). \
-                     The key is a bearer token that acts as the user, and is shown only once.",
+                    "For the user, admins and root. You may have to prove your identity first, with `POST \
+                     /v1/me/confirmation`. The key is a bearer token that acts as the user, and is shown only \
+                     once.",
                 )
                 .without_idempotency_key()
                 .errors(&[Code::Conflict])

@@ -55,7 +55,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::ephemeral(wire::TEST_MAIL, "Send a test mail")
-                .description("For admins and root. A failure is 409, and names its cause.")
+                .description("For admins and root. If the mail cannot be sent, the response is 409 and says why.")
                 .errors(REFUSALS),
             try_out,
         )
@@ -79,8 +79,11 @@ pub(super) fn routes(table: Table) -> Table {
             unsubscribe,
         )
         .add(
-            Operation::navigation(OPEN_UNSUBSCRIBE, "Send a browser to the page that stops digests")
-                .segment::<String>("token", TOKEN),
+            Operation::navigation(
+                OPEN_UNSUBSCRIBE,
+                "Redirect to the page for unsubscribing from mails about unread messages",
+            )
+            .segment::<String>("token", TOKEN),
             open_unsubscribe,
         )
         .add(
@@ -100,11 +103,17 @@ pub(super) fn routes(table: Table) -> Table {
             confirm,
         )
         .add(
-            repeatable(Operation::new(wire::START_DIGESTS, "Turn the caller's digests on")),
+            repeatable(Operation::new(
+                wire::START_DIGESTS,
+                "Turn on the caller's mails about unread messages",
+            )),
             set_digests,
         )
         .add(
-            repeatable(Operation::new(wire::STOP_DIGESTS, "Turn the caller's digests off")),
+            repeatable(Operation::new(
+                wire::STOP_DIGESTS,
+                "Turn off the caller's mails about unread messages",
+            )),
             set_digests,
         )
 }

@@ -59,9 +59,10 @@ pub(super) fn routes(table: Table) -> Table {
                 "Receive a browser that returns from an OpenID Connect provider",
             )
             .description(
-                "The redirect URI to register at the provider. It sends the browser to `return_to` with \
-                 `#quorate_ticket=…`. `POST /v1/sessions` exchanges the ticket for a session, or says why the \
-                 sign-in failed. Providers add their own query parameters, so unknown ones are ignored.",
+                "Register this route at the provider as the redirect URI. It sends the browser to `return_to` \
+                 with `#quorate_ticket=…`. `POST /v1/sessions` exchanges the ticket for a session, or says \
+                 why the sign-in failed. Providers add their own query parameters, so unknown ones are \
+                 ignored.",
             )
             .segment::<String>("issuer", ISSUER),
             callback,
@@ -72,8 +73,8 @@ pub(super) fn routes(table: Table) -> Table {
                 "End the sessions of a person who has signed out at a provider",
             )
             .description(
-                "The back-channel logout URI to register at the provider. The body is a form with the field \
-                     `logout_token`. An invalid or repeated token gets 400.",
+                "Register this route at the provider as the back-channel logout URI. The body is a form with \
+                 the field `logout_token`. An invalid or repeated token gets 400.",
             )
             .segment::<String>("issuer", ISSUER)
             .rate(RatePolicy::SignIn)

@@ -45,7 +45,8 @@ struct NewPasskey {
     credential: BrowserAnswer,
 }
 
-/// With a user and a password, the passkey is the second factor. Without them, it signs in alone.
+/// A request to begin a sign-in with a passkey. To use the passkey as a second factor, give `user` and `password`. To
+/// sign in with only the passkey, omit both.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[schemars(extend("dependentRequired" = {"user": ["password"], "password": ["user"]}))]
@@ -83,7 +84,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::ephemeral(BEGIN_PASSKEY, "Get a challenge for a new passkey")
                 .errors(&[Code::Conflict])
-                .description("The request needs a confirmed session (see `confirmSession`)."),
+                .description("You may have to prove your identity first, with `POST /v1/me/confirmation`."),
             begin_registration,
         )
         .add(
@@ -95,14 +96,17 @@ pub(super) fn routes(table: Table) -> Table {
         .add(Operation::new(LIST_PASSKEYS, "List the caller's passkeys"), list)
         .add(
             Operation::new(wire::REMOVE_PASSKEY, "Remove one of the caller's passkeys")
-                .description("The request needs a confirmed session (see `confirmSession`).")
+                .description("You may have to prove your identity first, with `POST /v1/me/confirmation`.")
                 .segment::<u64>("id", "The passkey's number.")
                 .errors(&[Code::Conflict]),
             async |call: Call| factors::remove(&call, None, Factor::Passkey(Revision(call.seq("id")?.0))).await,
         )
         .add(
-            Operation::ephemeral(BEGIN_CONFIRMATION, "Get a challenge to confirm the session")
-                .errors(&[Code::Conflict]),
+            Operation::ephemeral(
+                BEGIN_CONFIRMATION,
+                "Get a passkey challenge for proving the caller's identity again",
+            )
+            .errors(&[Code::Conflict]),
             begin_confirmation,
         )
         .section("Sessions")

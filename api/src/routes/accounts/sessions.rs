@@ -34,10 +34,11 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::new(wire::SIGN_IN, "Sign in")
                 .rate(RatePolicy::SignIn)
                 .description(
-                    "Takes a password, a JWT from a configured issuer, or the ticket of OpenID Connect. A user with a \
-                     second factor also sends `code`; without it the 401 has the `cause` `second_factor`. The returned token identifies the caller on \
-                     every node until the session ends, and is shown only once. Sending a JWT together with a \
-                     session token extends that session.",
+                    "Takes a password, a JWT from a configured issuer, or the ticket from a sign-in with OpenID \
+                     Connect. A user who has a second factor must send `code` with the password. If `code` is \
+                     missing, the response is 401 and its `cause` is `second_factor`. The returned token \
+                     identifies the caller on every node until the session ends, and is shown only once. Sending \
+                     a JWT together with a session token extends that session.",
                 )
                 .without_idempotency_key()
                 .errors(&[Code::AlreadyExists, Code::Conflict])
@@ -46,8 +47,8 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::SIGN_OUT, "End the session that the request is made with")
-            .without_idempotency_key()
-            .errors(&[Code::NotFound]),
+                .without_idempotency_key()
+                .errors(&[Code::NotFound]),
             delete_current,
         )
         .add(
@@ -59,17 +60,16 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::END_SESSION, "End one of the caller's sessions")
-            .description("Its token is refused from then on, and its open streams end.")
-            .segment::<u64>("session", "The session's number.")
-            .query(&[USER])
-            .errors(&[Code::Forbidden, Code::Conflict]),
+                .description("Its token is refused from then on, and its open streams end.")
+                .segment::<u64>("session", "The session's number.")
+                .query(&[USER])
+                .errors(&[Code::Forbidden, Code::Conflict]),
             delete,
         )
         .add(
-            Operation::new(wire::GET_ME, "Show who the caller is")
-                .description(
-                    "Returns the user identified by the token or `X-Quorate-User`, or `root` for the administrator.",
-                ),
+            Operation::new(wire::GET_ME, "Show who the caller is").description(
+                "Returns the user identified by the token or `X-Quorate-User`, or `root` for the administrator.",
+            ),
             me,
         )
 }

@@ -18,7 +18,10 @@ pub(super) fn routes(table: Table) -> Table {
     const KEY: &str = "The key of the value, percent-encoded.";
     table
         .section("Private data")
-        .add(Operation::new(wire::LIST_DATA, "List the caller's data keys"), list)
+        .add(
+            Operation::new(wire::LIST_DATA, "List the names of the caller's private values"),
+            list,
+        )
         .add(
             Operation::new(wire::GET_DATA, "Read a private value")
                 .segment::<wire::schema::Name>("name", KEY)

@@ -93,7 +93,7 @@ fn routes_at(table: Table, at: fn(Operation) -> Operation) -> Table {
                 .rate(RatePolicy::SignUp)
                 .description(
                     "For root and admins. With `--sign-up open`, anyone may sign up with a password and no token. \
-                     A password is hashed before anything is written.",
+                     Only a hash of the password is stored.",
                 )
                 .created()
                 .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Invalid])
@@ -101,19 +101,23 @@ fn routes_at(table: Table, at: fn(Operation) -> Operation) -> Table {
             create,
         )
         .add(
-            at(Operation::new(wire::LIST_USERS, "List or search the users, or look them up by name or id"))
-                .list()
-                .query(&[NAME, ID, SEARCH_TEXT]),
+            at(Operation::new(
+                wire::LIST_USERS,
+                "List or search the users, or look them up by name or id",
+            ))
+            .list()
+            .query(&[NAME, ID, SEARCH_TEXT]),
             list,
         )
-        .add(
-            at(Operation::new(wire::GET_USER, "Show a user")).entity(),
-            get,
-        )
+        .add(at(Operation::new(wire::GET_USER, "Show a user")).entity(), get)
         .add(
             at(Operation::new(wire::UPDATE_USER, "Change a user"))
-                .description("Only admins and root may set `role`, `guest` and `bot`. A renamed user can still be found by the \
-                     old name.").merge_patch().body_schema::<UserPatch>()
+                .description(
+                    "Only admins and root may set `role`, `guest` and `bot`. A renamed user can still be found by the \
+                     old name.",
+                )
+                .merge_patch()
+                .body_schema::<UserPatch>()
                 .entity()
                 .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict, Code::Invalid])
                 .also_in_transactions(),
@@ -122,8 +126,8 @@ fn routes_at(table: Table, at: fn(Operation) -> Operation) -> Table {
         .add(
             at(Operation::new(wire::DELETE_USER, "Delete a user"))
                 .description(
-                    "The user's memberships end, but their messages stay. A room that loses its last owner passes to its \
-                     longest-standing member.",
+                    "The user's memberships end, but their messages stay. If the user was a room's last owner, \
+                     another member usually becomes the owner.",
                 )
                 .query(&[ERASE, ERASED_ID])
                 .no_content()

@@ -47,7 +47,10 @@ const EVENTS: Parameter = Parameter::optional(
 pub(super) fn routes(table: Table) -> Table {
     table.section("Changes").add(
         Operation::new(wire::LIST_CHANGES, "Read the store's changes, in order")
-            .description("For admins and services. Repeat with the returned `position`, immediately if `more` is true.")
+            .description(
+                "For admins and services. To continue, repeat the request with the returned `position`. If \
+                 `more` is true, further changes are already waiting.",
+            )
             .query(&[POSITION, LIMIT, WAIT_MS, ROOM, EVENTS])
             .errors(&[Code::Forbidden, Code::NotFound, Code::Conflict]),
         list,

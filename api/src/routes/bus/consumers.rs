@@ -48,8 +48,8 @@ pub(super) fn routes(table: Table) -> Table {
                 "Create a group, or replace its settings",
             ))
             .description(
-                "For admins and services, and for a bot whose user name is the group's name. `position` moves an \
-                 existing group and drops its pending deliveries.",
+                "For admins and services, and for a bot whose user name is the group's name. If you give \
+                 `position`, an existing group continues from there and drops its unacknowledged deliveries.",
             )
             .optional_body()
             .volatile_entity()
@@ -69,7 +69,10 @@ pub(super) fn routes(table: Table) -> Table {
                 wire::NEXT_DELIVERIES,
                 "Take the next changes of a group",
             ))
-            .description("A retry with the same `Idempotency-Key` gets the same deliveries while they are in flight.")
+            .description(
+                "A retry with the same `Idempotency-Key` gets the same deliveries, as long as they still wait \
+                 for an acknowledgement.",
+            )
             .without_idempotency_key()
             .optional_body()
             .responds(200)
@@ -99,7 +102,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             of_deliveries(Operation::new(wire::NACK, "Return deliveries for a retry"))
-                .description("Safe to repeat. Later deliveries from the same rooms are returned too.")
+                .description(
+                    "Safe to repeat. To keep each room's order, the deliveries that followed in the same room are \
+                     retried too.",
+                )
                 .without_idempotency_key(),
             deliveries::nack,
         )

@@ -75,7 +75,10 @@ fn post_operation() -> Operation {
         })
     });
     operation
-        .description("The URL is the credential. Unknown fields are ignored. A form with JSON in `payload` also works.")
+        .description(
+            "The URL is the credential. Unknown fields are ignored. The body may also be a form whose \
+             field `payload` holds the JSON.",
+        )
         .segment::<String>("token", "The secret part of the hook's URL.")
         .header(IDEMPOTENCY_KEY)
         .errors(&[Code::Forbidden, Code::IdempotencyMismatch])

@@ -55,9 +55,10 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::ACQUIRE_LOCK, "Acquire a lock, or wait for it")
                 .description(
-                    "Waiters get the lock in order of arrival. `wait_ms` is added to the request's time-out. \
-                     Count `expires_in_ms` from just before you sent the request. A write with \
-                     `If-Lock: NAME;token=N` is applied only while the lock is held with that token.",
+                    "Waiters get the lock in order of arrival. `wait_ms` is added to the request's time-out. To \
+                     find out until when you hold the lock, add `expires_in_ms` to the time at which you sent the \
+                     request. A write with `If-Lock: NAME;token=N` is applied only while the lock is held with \
+                     that token.",
                 )
                 .errors(&[Code::LockHeld, Code::Conflict])
                 .also_in_transactions(),
@@ -68,7 +69,7 @@ pub(super) fn routes(table: Table) -> Table {
             get,
         )
         .add(
-            Operation::new(wire::RELEASE_LOCK, "Release a lock, or break it")
+            Operation::new(wire::RELEASE_LOCK, "Release a lock, or take it away from its holders")
                 .query(&[TOKEN, FORCE, REASON])
                 .errors(&[Code::Forbidden, Code::Conflict])
                 .also_in_transactions(),

@@ -64,7 +64,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             named(Operation::new(wire::GET_SERVICE, "Find the instances of a service"))
-                .description("An unknown service has no instances. A heartbeat does not count as a change.")
+                .description(
+                    "An unknown service returns an empty list. A request that waits for a change is not woken by \
+                     a mere heartbeat.",
+                )
                 .query(&[HEALTHY, POSITION, WAIT_MS]),
             get,
         )

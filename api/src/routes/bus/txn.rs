@@ -27,10 +27,12 @@ pub(super) fn routes(mut table: Table) -> Table {
     table.section("Transactions").add(
         Operation::new(wire::TRANSACT, "Apply several writes, all or none")
             .description(
-                "For admins and services. If all conditions hold, `then` runs, otherwise `else`. Only operations \
-                 marked `x-quorate-in-transactions` are allowed, and they may not set a password or wait. If an \
-                 operation is refused, the response is its error, and `detail` begins with its index, such as \
-                 `then[0]`. Each operation of the longer branch counts as one request for the rate limit.",
+                "For admins and services. If all conditions hold, `then` runs, otherwise `else`. The API \
+                 reference marks the routes that can be part of a transaction (`x-quorate-in-transactions` in \
+                 OpenAPI). An operation may not set a password or wait for a lock. If an operation is \
+                 refused, the response is its error, and `detail` begins with its index, such as `then[0]`. \
+                 The rate limit counts one request for each operation in `then` or in `else`, whichever list \
+                 is longer.",
             )
             .errors(&[
                 Code::NotFound,

@@ -34,13 +34,15 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             unkeyed(Operation::new(wire::JOIN_CALL, "Join a call")).description(
-                "If you are already in the call on another device, this device replaces it. Safe to repeat.",
+                "If you are already in the call on another device, the call moves to this device. Safe to repeat.",
             ),
             |call| join(call, false),
         )
         .add(
-            unkeyed(Operation::new(wire::RENEW_CALL, "Stay in a call"))
-                .description("Repeat it every 15 s. A participant is removed after 60 s without it."),
+            unkeyed(Operation::new(wire::RENEW_CALL, "Stay in a call")).description(
+                "Repeat this request every 15 s. A participant who does not send it for 60 s is removed from \
+                 the call.",
+            ),
             |call| join(call, true),
         )
         .add(
@@ -57,7 +59,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::GET_ICE_SERVERS, "Show the STUN and TURN servers")
-                .description("For those in the room's call. The credentials can open a relay for 10 minutes.")
+                .description("For participants of the room's call. The TURN credentials are valid for 10 minutes.")
                 .query(&[ROOM])
                 .errors(&[Code::NotFound, Code::NotAMember, Code::Banned]),
             ice,

@@ -27,7 +27,9 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Messages")
         .add(
             Operation::new(wire::EDIT_MESSAGE, "Edit a message, or finish a streaming one")
-                .description("Allowed for the sender, root and admins. The earlier text is kept as a revision.")
+                .description(
+                    "Allowed for the sender, root and admins. After an edit, the earlier text can still be read.",
+                )
                 .merge_patch()
                 .entity()
                 .errors(&[Code::Conflict, Code::Invalid])
@@ -37,8 +39,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::REDACT_MESSAGE, "Redact a message")
                 .description(
-                    "Removes the message's content and earlier texts, but keeps its seq. Allowed for the sender, the \
-                     room's owners and moderators, root and admins.",
+                    "Removes the message's content and earlier texts, but keeps its sequence number. Allowed for \
+                     the sender, the room's owners and moderators, root and admins.",
                 )
                 .also_in_transactions(),
             redact,

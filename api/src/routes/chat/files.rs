@@ -74,7 +74,8 @@ pub(super) fn routes(table: Table) -> Table {
                 "Download a file, a range of it, or a scaled-down picture",
             )
             .description(
-                "Allowed for the uploader, readers of a message with this file, and anyone if it is an avatar.",
+                "Allowed for the uploader, admins, and readers of a message with this file. Whoever may see a \
+                 user can also download that user's avatar.",
             )
             .segment::<wire::schema::FileId>("file", ID)
             .rate(RatePolicy::UserOrLink)
@@ -85,7 +86,9 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::DELETE_FILE, "Delete a file")
-                .description("For its uploader and for admins. The messages that name the file show it as `removed`.")
+                .description(
+                    "For its uploader and for admins. Messages to which the file is attached show it as `removed`.",
+                )
                 .segment::<wire::schema::FileId>("file", ID)
                 .errors(&[Code::Forbidden, Code::Conflict]),
             delete,

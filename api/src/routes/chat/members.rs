@@ -40,7 +40,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::REMOVE_MEMBER, "Remove a member, or leave")
-                .description("A member who leaves a direct room only hides it, until its next message.")
+                .description("Leaving a direct room only hides it from the caller until its next message arrives.")
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),
             remove,

@@ -29,7 +29,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::INVITE, "Invite a user to a room")
                 .description(
-                    "For callers who may add members. A user accepts with `putMember` or declines with `uninvite`.",
+                    "For callers who may add members. The invited user accepts by joining the room, or declines \
+                     by deleting the invitation.",
                 )
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),

@@ -39,9 +39,9 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::PUT_DEVICE, "Register a device for notifications")
                 .description(
-                    "Give `url`, `web_push` or `phone`. A user may have up to 20 devices. A device is removed when \
-                     the session that registered it ends. `exclusive` and `at_least_once` need cluster version 5. \
-                     `phone` and `secret` need version 6.",
+                    "Give `url`, `web_push` or `phone`. A user may have up to 20 devices. By default, a device is \
+                     removed when the session that registered it ends. `exclusive` and `at_least_once` need \
+                     cluster version 5. `phone` and `secret` need version 6.",
                 )
                 .segment::<wire::schema::Name>("device", DEVICE)
                 .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid])

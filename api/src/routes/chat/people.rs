@@ -30,7 +30,9 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::OPEN_NOTES, "Open the caller's notes")
-                .description("A direct room without a second member. Returns 201 if it is new.")
+                .description(
+                    "The notes are a private room whose only member is the caller. Returns 201 if the room is new.",
+                )
                 .entity()
                 .created()
                 .errors(&[Code::Conflict]),
@@ -39,8 +41,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::BLOCK, "Block a user")
                 .description(
-                    "A blocked user cannot send the caller direct messages, invitations or mentions. They cannot \
-                     write in their direct room with the caller, and do not see the caller's presence.",
+                    "A blocked user cannot mention the caller by name. Unless they are an admin, they also cannot \
+                     send the caller direct messages or invitations, or see the caller's presence.",
                 )
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),

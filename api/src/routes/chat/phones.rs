@@ -26,7 +26,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             of_app(Operation::new(
                 wire::PUT_PUSH_APP,
-                "Store the credentials of an app for phones",
+                "Store the push credentials of a mobile app",
             ))
             .description("For admins. Give `firebase` or `apple`. The key cannot be read back.")
             .errors(&[Code::Conflict]),
@@ -41,7 +41,8 @@ pub(super) fn routes(table: Table) -> Table {
             delete,
         )
         .add(
-            Operation::new(wire::LIST_PUSH_APPS, "List the apps for phones").errors(&[Code::Forbidden]),
+            Operation::new(wire::LIST_PUSH_APPS, "List the mobile apps that have push credentials")
+                .errors(&[Code::Forbidden]),
             list,
         )
         .add(

@@ -25,8 +25,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::PIN_MESSAGE, "Pin a message")
                 .description(
-                    "For the room's owners and moderators. In a room that a Matrix client created, the power levels \
-                     decide instead. Redacting a message also unpins it.",
+                    "For admins and the room's owners and moderators. In a room that a Matrix client created, \
+                     Matrix's power levels decide who may pin. Redacting a message also unpins it.",
                 )
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),

@@ -37,8 +37,7 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Reactions")
         .add(
-            Operation::new(wire::LIST_REACTIONS, "Read the reactions to a message, and who reacted")
-                .list(),
+            Operation::new(wire::LIST_REACTIONS, "Read the reactions to a message, and who reacted").list(),
             list,
         )
         .add(
@@ -53,7 +52,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::UNREACT, "Remove a reaction")
-                .description("Removes the caller's reaction. Owners and moderators may name another user, except in a direct room.")
+                .description(
+                    "Removes the caller's reaction. Owners and moderators may remove another user's reaction, \
+                     except in a direct room.",
+                )
                 .query(&[USER, USER_ID])
                 .segment::<wire::ReactionKey>("key", KEY)
                 .errors(&[Code::Conflict])

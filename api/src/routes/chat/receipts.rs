@@ -23,8 +23,9 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::PUT_RECEIPT, "Set how far the caller has read a room")
                 .description(
-                    "`read` and `delivered` are seqs and never decrease. Sending a message also advances them. The \
-                     response may take up to a second, because the receipts of several users are written together.",
+                    "`read` and `delivered` are message numbers, and never decrease. Sending a message also \
+                     advances them. The response may take up to a second, because the receipts of several users \
+                     are written together.",
                 )
                 .errors(&[Code::Invalid]),
             put_one,
@@ -54,7 +55,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::MARK_UNREAD, "Mark a room as unread")
-                .description("Sets the caller's `marked_unread`. Receipts and counts do not change.")
+                .description(
+                    "Sets `marked_unread` for this room in the caller's overview. Read receipts and unread counts \
+                     do not change.",
+                )
                 .errors(&[Code::Conflict, Code::Invalid]),
             mark,
         )

@@ -47,13 +47,14 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::LIST_ROOM_REPORTS, "List a room's reports")
                 .description(
-                    "For owners and moderators. It leaves out the reporters, and reports of the caller's own messages.",
+                    "For owners and moderators. The list does not say who made a report. Reports about the \
+                     caller's own messages are left out.",
                 )
                 .list(),
             room_reports,
         )
         .add(
-            Operation::new(wire::DISMISS_REPORT, "Take a report off a room's list")
+            Operation::new(wire::DISMISS_REPORT, "Hide a report from the room's moderators")
                 .description("For owners and moderators. The report stays open for the admins.")
                 .segment::<wire::schema::Rev>("report", "The number of the report.")
                 .errors(&[Code::Conflict]),

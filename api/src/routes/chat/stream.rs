@@ -24,8 +24,9 @@ pub(super) fn routes(table: Table) -> Table {
         Operation::new(wire::STREAM_ROOM, "Follow a room")
             .description(
                 "Server-Sent Events. With `after`, the stream starts with the messages after that seq. With \
-                 `Last-Event-ID`, it resumes after that event, on any node. With neither, it delivers only new \
-                 events. A stream with a starting point works without a leader.",
+                 `Last-Event-ID`, it resumes after that event, on any node. With neither, it delivers only \
+                 new events. With `after` or `Last-Event-ID`, the stream can by default be opened even while \
+                 the cluster has no leader.",
             )
             .query(&[super::messages::AFTER])
             .header(LAST_EVENT_ID)

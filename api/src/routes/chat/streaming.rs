@@ -41,7 +41,10 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::ephemeral(wire::SEND_SIGNAL, "Send a signal to members of a room")
                 .errors(&[Code::Conflict])
-                .description("It goes to feeds with `with=signals`. It is never stored, and may be lost.")
+                .description(
+                    "A signal is short-lived data, such as a cursor position. Members receive it only if they \
+                     opened their feed with `with=signals`. A signal is never stored, and may be lost.",
+                )
                 .errors(&[Code::Invalid]),
             signal,
         )

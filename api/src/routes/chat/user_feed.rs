@@ -68,7 +68,8 @@ pub(super) fn routes(table: Table) -> Table {
                 "List the caller's rooms, the most recently active first",
             )
             .description(
-                "Includes each room's last message. Start the feed at `position`, which is equal on all pages.",
+                "Includes each room's last message. To receive later changes, pass the response's `position` \
+                 to `/v1/stream`. All pages have the same `position`.",
             )
             .list()
             .query(&[ROOM, ATTRIBUTE])

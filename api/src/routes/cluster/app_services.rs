@@ -34,7 +34,7 @@ pub(super) fn routes(table: Table) -> Table {
                 wire::PUT_APP_SERVICE,
                 "Register an application service, such as a bridge",
             ))
-            .description("For admins. The service can then act as every user in its namespaces.")
+            .description("For admins. The service can then act as any user whose Matrix id matches its `namespaces`.")
             .errors(&[Code::Forbidden, Code::Conflict]),
             put,
         )

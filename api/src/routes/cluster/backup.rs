@@ -29,9 +29,10 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::BEGIN_BACKUP, "Start a backup")
                 .description(
-                    "The responding node holds a copy of its current state and serves it in pieces. It releases the \
-                     copy after ten minutes without a request for a piece, after one day, when its disk fills up, or \
-                     when it restarts. In that case, start again. A node holds at most two backups at a time.",
+                    "The responding node holds a copy of its current state and serves it in pieces. The node \
+                     keeps the copy for at most a day, and at most ten minutes after your last request. A full \
+                     disk or a restart also discards the copy. If the copy is gone, start a new backup. A node \
+                     holds at most two backups at a time.",
                 )
                 .without_min_position()
                 .admin(),

@@ -21,8 +21,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::SCHEDULE_BACKUPS, "Make the cluster back itself up")
                 .description(
-                    "For root. Every voter that answers must be able to reach the directory or bucket in `place`, \
-                     and have the same `--backup-key-file`.",
+                    "For root. Every running voting node must be able to reach the directory or bucket in \
+                     `place`. These nodes must all have the same key in `--backup-key-file`.",
                 )
                 .unconditional()
                 .class(Class::Admin)

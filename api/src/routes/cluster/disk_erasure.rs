@@ -27,10 +27,13 @@ pub(super) fn routes(table: Table) -> Table {
             post,
         )
         .add(
-            Operation::new(wire::GET_DISK_ERASURE, "Show how far each node has erased its disk")
-                .description("For admins and root.")
-                .class(Class::Admin)
-                .errors(&[Code::Forbidden]),
+            Operation::new(
+                wire::GET_DISK_ERASURE,
+                "Show each node's progress in erasing deleted data",
+            )
+            .description("For admins and root.")
+            .class(Class::Admin)
+            .errors(&[Code::Forbidden]),
             get,
         )
 }

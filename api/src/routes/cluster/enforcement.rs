@@ -16,10 +16,13 @@ use crate::routes::Table;
 pub(super) fn routes(table: Table) -> Table {
     table
         .add(
-            Operation::new(wire::GET_AUTH_RULE, "Show whether all nodes must run with accounts on")
-                .description("For admins and root.")
-                .class(Class::Admin)
-                .errors(&[Code::Forbidden]),
+            Operation::new(
+                wire::GET_AUTH_RULE,
+                "Show whether all nodes must require authentication",
+            )
+            .description("For admins and root.")
+            .class(Class::Admin)
+            .errors(&[Code::Forbidden]),
             get,
         )
         .add(
@@ -27,7 +30,7 @@ pub(super) fn routes(table: Table) -> Table {
                 wire::SET_AUTH_RULE,
                 "Allow or forbid nodes that run without `--auth on`",
             )
-            .description("For admins and root. A node without accounts treats everybody as root.")
+            .description("For admins and root. Such a node lets anybody act as root, the administrator.")
             .unconditional()
             .class(Class::Admin)
             .errors(&[Code::Forbidden, Code::Conflict]),

@@ -25,27 +25,32 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::ADD_REPLICA, "Start adding or replacing a read replica")
-                .description("A read replica serves every request, but never votes. `replaces` names another replica.")
+                .description(
+                    "A read replica serves clients like any other node, but never votes. To replace an existing \
+                     replica, give its id in `replaces`.",
+                )
                 .admin()
                 .responds(202),
             add_replica,
         )
         .add(
-            Operation::new(wire::PROMOTE_REPLICA, "Start making a read replica a voter")
-                .description(
-                    "Refused unless the replica is up to date, has all uploaded files and has a short round-trip \
+            Operation::new(
+                wire::PROMOTE_REPLICA,
+                "Start promoting a read replica to a voting member",
+            )
+            .description(
+                "Refused unless the replica is up to date, has all uploaded files and has a short round-trip \
                      time to the leader.",
-                )
-                .optional_body()
-                .admin()
-                .responds(202),
+            )
+            .optional_body()
+            .admin()
+            .responds(202),
             promote,
         )
         .add(
-            Operation::new(wire::REFILL_NODE, "Start replacing a node's state")
+            Operation::new(wire::REFILL_NODE, "Start replacing a node's data with a healthy copy")
                 .description(
-                    "The node stops serving its own data (quarantine), and gets a copy from the leader or from the \
-                     node in `from`.",
+                    "The node stops serving its own data, and gets a copy from the leader or from the node in `from`.",
                 )
                 .optional_body()
                 .admin()
@@ -54,13 +59,16 @@ pub(super) fn routes(table: Table) -> Table {
             refill,
         )
         .add(
-            Operation::new(wire::SKIP_COMMAND, "Skip a command that cannot be applied")
-                .description(
-                    "For root. If the command may have been acknowledged to a client, the cluster does not skip it \
-                     by itself, but waits for this request.",
-                )
-                .admin()
-                .without_redirect(),
+            Operation::new(
+                wire::SKIP_COMMAND,
+                "Skip a write in the Raft log that the nodes cannot apply",
+            )
+            .description(
+                "For root. The cluster usually skips a failing write by itself. It waits for this request \
+                 only if a client may have been told that the write succeeded.",
+            )
+            .admin()
+            .without_redirect(),
             skip,
         )
         .add(Operation::new(wire::REMOVE_NODE, "Remove a node").admin(), remove)

@@ -48,7 +48,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::TRANSFER_LEADERSHIP, "Transfer leadership")
                 .description(
-                    "Makes `to` the leader, by default the most up-to-date voter. Responds once that node leads.",
+                    "The node in `to` becomes the leader. Without `to`, the most up-to-date voting node is \
+                     chosen. Responds once that node leads.",
                 )
                 .optional_body()
                 .admin(),
@@ -74,7 +75,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::VERIFY_CLUSTER, "Compare the states of all nodes")
-                .description("Each node hashes its whole state at the same log entry. Allow a long enough time-out.")
+                .description(
+                    "Each node hashes its whole state at the same log entry. Hashing a large state can take \
+                     longer than the default time-out.",
+                )
                 .query(&[SINCE])
                 .without_min_position()
                 .admin(),
@@ -82,7 +86,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(EXAMINE_CLUSTER, "List the problems of the cluster")
-                .description("The node runs the checks of `quorate doctor` on all nodes. The texts are English.")
+                .description("The node runs the checks of `quorate doctor` on all nodes. The findings are in English.")
                 .without_min_position()
                 .admin(),
             doctor,

@@ -73,16 +73,16 @@ A restored backup starts a new cluster, which may have any number of nodes:
      Otherwise start all nodes with the same --initial-cluster, the others with empty directories.
      They copy the data from the restored node. Its log names any node that was started wrongly.
 All sessions and locks end, so users must sign in again. Clients must discard their saved positions
-and reload their rooms. PLACE keeps a list of erased users, and the restore erases them again. The
-schedule of backups is paused until you run `quorate backup schedule` again.
-If the policy has strict_deletion, the restore also repeats later deletions that it finds in the
-scheduled backups.
+and reload their rooms. If PLACE has scheduled backups, users who were erased after the restored
+time are erased again. The schedule of backups is paused until you run `quorate backup schedule`
+again. If strict_deletion is on (see `quorate policy`), a restore from scheduled backups also leaves
+out what was deleted later.
 
 With --room, one room is restored into a running cluster. Try `quorate room undelete` first, which
 loses nothing. --room restores the title, the join rule, the members who still exist, the bans, and
 the messages with their authors and times. It does not restore reactions, receipts, pins, earlier
-texts, checks or the retention setting. It refuses a room that is encrypted.
-If the restore is interrupted, run the same command again to resume it.";
+texts, message checks (`quorate check`) or the retention setting. It refuses a room that is
+encrypted. If the restore is interrupted, run the same command again to resume it.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
@@ -102,7 +102,7 @@ pub(crate) enum Backup {
     /// Restore a backup into a data directory for a new cluster, or restore one room into a running cluster
     #[command(after_help = RESTORE_HELP)]
     Restore(restore::Restore),
-    /// End a schedule of backups, so that no alert reports them as missing
+    /// End a schedule of backups, and stop the alerts about its missing backups
     Unschedule(schedule::Unschedule),
 }
 

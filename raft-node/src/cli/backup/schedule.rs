@@ -21,14 +21,14 @@ const FAILING_MAX: Duration = Duration::from_secs(30);
 const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) const HELP: &str = "\
-One node copies the log of new writes to PLACE every two seconds. At the interval of --every, it
-also stores a base, which is a full backup. Data that PLACE already has is not uploaded again. With
-a base and the log, you can restore to any second. If the copying node fails, another node takes
-over.
+One node copies the log of new writes to PLACE every two seconds. That node also stores a full
+backup, called a base, as often as --every says. Data that PLACE already has is not uploaded again.
+With a base and the log, you can restore to any second. If the copying node fails, another node
+takes over.
 
-This command does not access PLACE; the nodes do. Start every node with --backup-key-file, and for a
-bucket with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and, unless it is Amazon's,
-AWS_ENDPOINT_URL.
+The nodes write to PLACE themselves, so they need access to it. Start every node with
+--backup-key-file, and for a bucket with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and,
+unless it is Amazon's, AWS_ENDPOINT_URL.
 
 Examples:
   quorate backup schedule s3://backups/chat --every 6h --keep 14d

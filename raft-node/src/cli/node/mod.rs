@@ -34,7 +34,8 @@ Examples:
   quorate node prefer 1 2
   quorate node snapshot
 
-The id of a removed node can never be used again. All node commands are safe to repeat.";
+The id of a removed node can never be used again. Adding, replacing and removing a node are safe to
+repeat.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
@@ -52,7 +53,7 @@ pub(crate) enum Node {
     Promote(promote::Promote),
     /// Replace a node's data with that of a healthy node, and wait until it serves again
     Refill(refill::Refill),
-    /// Skip a command in the Raft log that the nodes cannot apply and that blocks the cluster
+    /// Skip a write in the Raft log that the nodes cannot apply and that blocks the cluster
     Skip(skip::Skip),
     /// Remove a node from the cluster
     Remove(remove::Remove),

@@ -17,8 +17,8 @@ Examples:
 With --replace, the replica becomes a voter and the other node is removed, in one step.
 This is the quickest way to replace a dead voter, because a replica already has the data.
 
-The replica must be running, up to date, and as near to the other voters as they are to each other.
-It needs no restart, and its --replica setting has no effect any more.";
+The replica must be running and up to date. It must also answer the leader within one heartbeat
+interval. The promoted node needs no restart, and ignores its --replica setting.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

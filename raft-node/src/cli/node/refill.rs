@@ -15,9 +15,10 @@ Examples:
   quorate node refill 3            # give node 3 the leader's data
   quorate node refill 3 --from 1   # if the nodes differ, no majority agrees, and node 1 is right
 
-The node keeps its id and its vote, but answers no requests meanwhile. It needs disk space for a second copy of its
-data. Unless the old copy is damaged, it stays in the data directory's folder `aside/` until the
-next erasure. A node that finds damage refills itself.";
+The node keeps its id and its vote, but answers no requests meanwhile. It needs disk space for a
+second copy of its data. If the old copy is undamaged, it is moved to `aside/` in the data
+directory. That folder is deleted when the node next erases deleted data (see `quorate erase`). A
+node that detects damage in its data fetches a new copy without this command.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

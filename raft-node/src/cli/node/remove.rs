@@ -18,8 +18,8 @@ The command exits once the removal is committed. The node then stops itself. Its
 again. A removal that would leave the cluster without a quorum (a working majority) is refused.
 
 If the node is being added and the cluster has not reached it yet, the command only cancels the
-addition. The id can then be used again. If that node is running, it waits until you add it again or
-restart it.";
+addition. The id can then be used again. A node whose addition was cancelled keeps running, and
+waits to be added again.";
 
 /// The time-out for asking what the removal has done. After it, the command reports a removal.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(3);

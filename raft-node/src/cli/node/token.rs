@@ -22,8 +22,8 @@ const TOKENS_MAX: usize = 64;
 const PUBLISH_TIMEOUT: Duration = Duration::from_secs(4);
 
 const HELP: &str = "\
-Whoever has an unused token and reaches a peer port can read and change all data. These commands
-require the root token.
+Keep tokens secret: anybody who joins a machine with one can read and change all data. These
+commands require the root token.
 
 Examples:
   quorate node token create                  # for a further voter
@@ -52,7 +52,7 @@ pub(crate) enum Tokens {
     },
     /// List the tokens that have not expired
     List,
-    /// Make a token useless. A node that has joined with it stays
+    /// Revoke a token. A node that has already joined with it stays in the cluster
     Revoke {
         /// The id from `list`, or the token itself
         id: String,

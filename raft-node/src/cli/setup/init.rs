@@ -23,9 +23,10 @@ const RECORD_TIMEOUT: Duration = Duration::from_secs(5);
 const LETS_ENCRYPT: &str = "https://acme-v02.api.letsencrypt.org/directory";
 
 const HELP: &str = "\
-The node gets accounts, TLS, limits for users, a key for backups and a commented configuration file. If Quorate was
-installed as a package, the systemd service is started. The command prints a link for creating the first admin account,
-and the commands for two more machines. Repeating it overwrites nothing, and prints what is still to do.
+The command turns on authentication, TLS and limits for users. It writes a key for backups and a
+commented configuration file. If Quorate was installed as a package, the systemd service is started.
+The command prints a link for creating the first admin account, and the commands for two more
+machines. If you run init again, it overwrites nothing and prints the remaining steps.
 
 Examples:
   quorate init --domain chat.example.com                    # HTTPS from Let's Encrypt, on port 443

@@ -30,15 +30,16 @@ Examples:
   quorate lock break deploy --reason 'ci-7 is gone'
   quorate lock run nightly --ttl 10s -- ./backup --all
 
-A lock expires after its ttl (time to live), even if its holder is still working. Each grant has a higher token than
-the previous one, so a system that refuses writes with an older token is protected from a holder whose lock has
-expired. To guard writes to Quorate itself, send the token in the If-Lock header.";
+A lock expires after its ttl (time to live), even if its holder is still working. Each new holder
+gets a token, which is a number higher than all earlier ones. Your own systems can keep out a former
+holder by refusing writes with an older token. To guard writes to Quorate itself, send the token in
+the If-Lock header.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum Lock {
     /// Acquire a lock and print its token, a number that is needed to renew or release the lock. If the lock is already
-    /// held, name the holder and exit with 1
+    /// held, print the holder's name and exit with 1
     Acquire(acquire::Acquire),
     /// Extend a lock that you hold, by restarting its time to live (ttl)
     Renew(renew::Renew),

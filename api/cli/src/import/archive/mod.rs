@@ -35,8 +35,9 @@ Imports people, channels, direct messages, threads, reactions, pins, mentions, a
 export contains. Nothing is downloaded. Private channels stay private. Only root and admins can import.
 Formatting becomes Markdown, archived channels become archived rooms, and deactivated people are suspended.
 
-All messages are read before anything is sent. They wait in a temporary file in TMPDIR.
-Standard error lists what is left out or changed, and standard output the totals.
+All messages are read before anything is sent. Meanwhile the messages are kept in a temporary file
+in TMPDIR. The totals are printed to standard output. Anything that is left out or changed is listed
+on standard error.
 
 You can repeat the command after an interruption, or with a newer export. It sends only what is new,
 and applies later edits. What was deleted in Quorate stays deleted, unless --recreate names it.

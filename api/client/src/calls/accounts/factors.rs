@@ -9,7 +9,7 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::wire::{schema, secret_debug};
 
-/// How a user can sign in, apart from identities and keys.
+/// Whether a user has a password, and which second factors they have.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Factors {
@@ -20,7 +20,7 @@ pub struct Factors {
     pub passkeys: Vec<Passkey>,
     /// The number of unused recovery codes.
     pub recovery_codes: u32,
-    /// Whether the user has an admin's rights only in sessions that have shown a second factor.
+    /// Whether the user must present a second factor to use their admin rights.
     pub required: bool,
     /// Whether the user may add a password, a second factor or a key.
     pub may_add: bool,

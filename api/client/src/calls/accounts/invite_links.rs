@@ -62,7 +62,7 @@ pub struct InviteMail {
     pub ttl_ms: Option<u64>,
 }
 
-/// A new link. Its token is not shown again. The chat page takes it as `/#invite=TOKEN`.
+/// A new link. Its token is not shown again. The link to share is the chat page's URL followed by `/#invite=TOKEN`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct CreatedInviteLink {
@@ -70,7 +70,7 @@ pub struct CreatedInviteLink {
     pub token: String,
 }
 
-/// An open link, without its token.
+/// An invite link that still works. Its token is not included.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct InviteLink {
@@ -105,7 +105,7 @@ pub struct InviteToken {
     pub token: String,
 }
 
-/// What a link gives now.
+/// The role and rooms that an invite link currently offers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct InvitePreview {
@@ -149,7 +149,7 @@ pub struct WaitingPeople {
     pub users: Vec<User>,
 }
 
-/// Who besides admins may invite, and where new people start.
+/// Who besides admins may invite people, and which rooms new users join.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct InvitePolicy {

@@ -39,7 +39,7 @@ pub struct CreatedKey {
 
 secret_debug!(CreatedKey);
 
-/// A key without its token.
+/// The details of an API key, without its secret token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct KeyInfo {

@@ -7,7 +7,7 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::wire::{present, schema, secret_debug};
 
-/// An installed app that Firebase or Apple can reach.
+/// An app on a phone, which gets notifications through Firebase or Apple.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Phone {
@@ -32,7 +32,7 @@ impl Phone {
     }
 }
 
-/// The settings of an app for phones. Set either `firebase` or `apple`.
+/// The push credentials and settings of a mobile app. Set either `firebase` or `apple`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
@@ -95,7 +95,7 @@ impl AppleCredentials {
     }
 }
 
-/// An app for phones, without its key.
+/// The push settings of a mobile app, without its private key.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct PushApp {

@@ -54,7 +54,7 @@ impl std::fmt::Debug for Session {
     }
 }
 
-/// A session without its token.
+/// The details of a session, without its secret token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SessionInfo {
     pub session: u64,

@@ -17,7 +17,7 @@ pub enum UserRole {
     /// A program, such as a bot. It has a user's rights, and may also use the features for backend services (the change
     /// feed, hooks and so on).
     Service,
-    /// An administrator, with the same rights as root.
+    /// An administrator, with almost all rights of root. Only root can take backups, for example.
     Admin,
 }
 

@@ -155,8 +155,8 @@ pub struct Extended {
 /// The response header of `ack` that counts the ids whose deliveries were no longer in flight.
 pub const LATE_HEADER: &str = "x-quorate-late";
 
-/// A request that rejects deliveries, so that they are delivered again together with the later deliveries from the same
-/// rooms.
+/// A request that rejects deliveries, so that they are delivered again. The deliveries that followed in the same room
+/// are repeated too.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Nack {

@@ -21,7 +21,8 @@ pub enum OnFailure {
 
 string_enum!(OnFailure { "allow" => Allow, "refuse" => Refuse });
 
-/// The settings of a check. In Rust, start from `Default::default()`, because later versions may add fields.
+/// The settings of a check, which is a service that approves messages before they are stored. In Rust, start from
+/// `Default::default()`, because later versions may add fields.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]

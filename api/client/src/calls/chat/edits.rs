@@ -85,7 +85,7 @@ crate::endpoints! {
 }
 
 impl Client {
-    /// Replaces a message's text and returns the updated message. The earlier text is kept as a revision.
+    /// Replaces a message's text and returns the updated message. After an edit, the earlier text can still be read.
     pub async fn edit(&self, room: &str, seq: u64, text: &str) -> Result<Message, Error> {
         let body = MessageEdit { text: text.to_owned() };
         self.call(EDIT_MESSAGE, [&room, &seq])?.json(&body).await

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::client::Client;
 use crate::error::Error;
 
-/// What a site says about a link. Show all of it as plain text.
+/// The title, description and picture of a linked web page. Display its texts as plain text, never as HTML.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct LinkPreview {
@@ -70,7 +70,7 @@ impl Client {
         self.call(LIST_LINK_PREVIEWS, [&room, &seq])?.await
     }
 
-    /// Removes the previews of a message. An edit does not bring them back.
+    /// Removes the previews of a message. Editing the message does not bring the previews back.
     pub async fn remove_link_previews(&self, room: &str, seq: u64) -> Result<(), Error> {
         self.call(REMOVE_LINK_PREVIEWS, [&room, &seq])?.await
     }

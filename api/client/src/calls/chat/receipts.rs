@@ -9,7 +9,7 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::wire::{present, schema};
 
-/// The seqs up to which the caller has received and read a room's messages.
+/// The message numbers up to which the caller has received and read a room's messages.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Receipt {
@@ -29,7 +29,7 @@ pub struct Receipts {
     pub rooms: BTreeMap<String, Receipt>,
 }
 
-/// The seqs up to which a member has received and read a room's messages.
+/// The message numbers up to which a member has received and read a room's messages.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MemberReceipt {
     #[schemars(with = "schema::Name")]

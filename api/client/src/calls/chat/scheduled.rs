@@ -21,7 +21,7 @@ pub struct NewScheduled {
     pub message: Post,
 }
 
-/// A message that waits for its time, or that could not be sent.
+/// A scheduled message that is not due yet, or that could not be sent.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Scheduled {

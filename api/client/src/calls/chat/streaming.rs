@@ -50,7 +50,7 @@ impl Appended {
     }
 }
 
-/// The text of a streaming message that is not stored yet.
+/// A piece of text that was just appended to a streaming message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Delta {
@@ -131,7 +131,7 @@ pub struct Signal {
     pub data: Option<Value>,
 }
 
-/// Events that a feed has only if its reader asks for them.
+/// Optional kinds of events, which a client requests in `with` when it opens its feed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "String")]
 #[schemars(!try_from)]

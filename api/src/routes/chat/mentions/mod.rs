@@ -55,14 +55,14 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(
                 wire::LOOK_UP_MENTIONS,
-                "Resolve names to the members of a room, for mentions",
+                "Find the room members that the names after an @ refer to",
             )
             .query(&[NAME]),
             look_up,
         )
         .add(
             Operation::new(wire::PUT_ROOM_LEVEL, "Set the caller's notification level for a room")
-                .description("`nothing` mutes the room. Anything else unmutes it, and needs cluster version 6.")
+                .description("`nothing` mutes the room. The other levels unmute the room, and need cluster version 6.")
                 .errors(&[Code::Conflict]),
             put_level,
         );

@@ -32,12 +32,14 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::LIST_LINK_PREVIEWS, "Read the previews of a message's links")
-                .description("Ask only if the message's attribute `link_preview` is a number."),
+                .description("A message has a preview only if its attribute `link_preview` is a number."),
             list,
         )
         .add(
             Operation::new(wire::REMOVE_LINK_PREVIEWS, "Remove the previews of a message's links")
-                .description("For those who may redact the message. An edit does not bring them back.")
+                .description(
+                    "For those who may redact the message. Editing the message does not bring the previews back.",
+                )
                 .errors(&[Code::Conflict]),
             remove,
         )
