@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
+use openraft::storage::RaftSnapshotBuilder;
 use quorate_state_machine::planted::Check;
 use quorate_storage::log::LogStore;
 use quorate_storage::state::StateStore;
@@ -229,16 +230,22 @@ fn stop_streams_to_replicas<S: StateStore>(core: &NodeCore<S>, purge_upto: u64) 
 
 /// Takes a snapshot and gives it to the Raft core. Returns the index of the last entry that it covers.
 pub(crate) async fn take_snapshot<S: StateStore>(core: &NodeCore<S>, snapshots: &Snapshots<S>) -> io::Result<u64> {
+    // The snapshot may lack entries that are applied while it is written.
+    let applied = core.applied.borrow().index();
     // This also syncs the state, so recovery after a crash does not need the entries that are purged afterwards.
     snapshots.prepare().await?;
-    let applied = core.applied.borrow().index();
     let mut metrics = core.raft.metrics();
     let before = metrics.borrow_watched().snapshot;
+    if let Some(covered) = before.filter(|id| id.index >= applied) {
+        // The core does not show when it is done with a snapshot that is no newer. So only the files are replaced.
+        snapshots.clone().build_snapshot().await?;
+        return Ok(covered.index);
+    }
     core.raft.trigger().snapshot().await.map_err(io::Error::other)?;
     let taken = async {
         loop {
             let snapshot = metrics.borrow_and_update().snapshot;
-            if snapshot != before || snapshot.is_some_and(|id| id.index >= applied) {
+            if snapshot != before {
                 return snapshot;
             }
             if metrics.changed().await.is_err() {

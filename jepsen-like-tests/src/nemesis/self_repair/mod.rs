@@ -89,7 +89,7 @@ impl<'a> Round<'a> {
         let (before, deadline) = (taken(), self.deadline("a snapshot is taken"));
         self.cluster.take_snapshot(id).await?;
         while taken() == before {
-            deadline.wait_or_fail("the node has logged none").await?;
+            deadline.wait_or_fail(format!("node {id} has logged none")).await?;
         }
         Ok(())
     }

@@ -61,7 +61,11 @@ impl Fault for Rebuild {
         cluster.create_room(leader, &room).await?;
         outgrow_log(cluster, leader, &room, seed).await?;
         for other in cluster.others(id) {
-            round.take_snapshot(other).await?;
+            if let Err(error) = round.take_snapshot(other).await {
+                // Otherwise the run would report the kill as an unexpected exit.
+                cluster.restart(id)?;
+                return round.finish(self.kind(), Err(error));
+            }
         }
         cluster.network().cut_after(id, CUT_AFTER_BYTES);
         cluster.restart(id)?;

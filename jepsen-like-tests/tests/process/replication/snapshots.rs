@@ -52,6 +52,27 @@ async fn wait_received(cluster: &Cluster, id: u64) {
     .unwrap();
 }
 
+/// Every second snapshot has no new entry, but an entry is applied while it is written.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_snapshot_without_new_entries_ends_although_writes_go_on() {
+    let cluster = Cluster::options().nodes(1).start().await.unwrap();
+    for asked in 1..=20 {
+        cluster.take_snapshot(1).await.unwrap();
+        if asked % 2 == 0 {
+            cluster.create_room(1, &format!("room-{asked}")).await.unwrap();
+        }
+        eventually("the snapshot is taken", WAIT_LIMIT, async || {
+            let log = cluster.node(1).process().log_since(0);
+            match log.matches("took a snapshot").count() {
+                taken if taken >= asked => Ok(()),
+                taken => Err(format!("{taken} of {asked}")),
+            }
+        })
+        .await
+        .unwrap();
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_node_catches_up_by_snapshot_though_it_is_killed_on_the_way() {
     let options = Cluster::options().breakable_links().serve_args(&LOG_ARGS);
