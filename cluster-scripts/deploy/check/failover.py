@@ -4,8 +4,8 @@ the next event of a stream. Fails only if a client does not recover.
     failover.py kill|pause FOLDER CERTIFICATE CLUSTER ROUNDS PORT PORT PORT
 
 CLUSTER is the folder of the nodes that `cluster up` started. A killed process is noticed at once. A paused one keeps
-its connections open and answers nothing, so only health checks detect it. With one round, the clients of all
-proxies share one fault. With more rounds, each proxy is measured alone.
+its connections open and answers nothing, so only health checks detect it. In each round, the clients of all
+proxies share one fault.
 """
 
 import contextlib
@@ -147,9 +147,8 @@ def main(fault, folder, certificate, nodes_folder, rounds, *ports):
     tried = [proxy for proxy in proxies.ALL if fault == "kill" or proxy.name != "nginx"]
     print(f"longest wait of a client after `{fault} leader`, in ms (10 ms of it between two tries):")
     print(f"{'':10}{'write':>8}{'read':>8}{'stream':>8}")
-    for group in [tried] if int(rounds) == 1 else [[proxy] for proxy in tried]:
-        for turn in range(int(rounds)):
-            lose_leader(fault, turn, group, pathlib.Path(folder), certificate, nodes_folder, ports)
+    for turn in range(int(rounds)):
+        lose_leader(fault, turn, tried, pathlib.Path(folder), certificate, nodes_folder, ports)
 
 
 if __name__ == "__main__":
