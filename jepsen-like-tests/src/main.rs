@@ -81,6 +81,9 @@ struct RunArgs {
     /// Number of clients in each of the workloads append, sends and batches; the other workloads have a fixed number
     #[arg(long, default_value_t = CLIENTS, value_parser = clap::value_parser!(u64).range(1..))]
     clients: u64,
+    /// Lengthen each pause of the clients by this time, so that the run needs less CPU time
+    #[arg(long, value_name = "MILLISECONDS")]
+    pause_ms: Option<u64>,
     /// Maximum number of faults that are active at the same time. The run alternates between periods with overlapping
     /// faults and periods with one fault at a time
     #[arg(long, default_value_t = FAULTS_AT_ONCE)]
@@ -222,6 +225,7 @@ fn run_command(args: RunArgs) -> Result<u8> {
         write_gap_ms_max: args.write_gap_ms_max,
         seed,
         clients: args.clients,
+        pause_ms: args.pause_ms,
         faults_at_once: args.faults_at_once,
         every_ms: args.every_ms,
         tls: args.tls,

@@ -73,7 +73,8 @@ pub type HealAll = for<'a> fn(&'a Arc<Cluster>) -> BoxFuture<'a, Result<()>>;
 pub async fn run(settings: &Settings, mut parts: Parts, stop: watch::Receiver<bool>) -> Result<Outcome> {
     let path = settings.out.join("history.jsonl");
     let history = Arc::new(History::to_file(&path)?);
-    let stage = RunContext::with_clients(parts.cluster.clone(), history.clone(), settings.seed, settings.clients);
+    let (clients, pause) = (settings.clients, Duration::from_millis(settings.pause_ms.unwrap_or(0)));
+    let stage = RunContext::with_clients(parts.cluster.clone(), history.clone(), settings.seed, clients, pause);
     let board = Arc::new(SharedStatus::default());
     let progress = Progress::start(board.clone(), history.clone());
     let entry = Entry {

@@ -28,6 +28,8 @@ pub struct Settings {
     pub seed: u64,
     /// The number of clients in each of the workloads append, sends and batches.
     pub clients: u64,
+    /// The time that is added to each pause of a client.
+    pub pause_ms: Option<u64>,
     pub faults_at_once: usize,
     pub every_ms: u64,
     /// Whether all connections are encrypted.
@@ -56,7 +58,7 @@ impl Settings {
         let option = |flag, value: Option<u64>| value.map(|value| format!(" {flag} {value}")).unwrap_or_default();
         format!(
             "torture run --nodes {} --workload {} --nemesis {} --seconds {} --seed {} --clients {} \
-             --faults-at-once {} --every-ms {}{}{}{}{}{}",
+             --faults-at-once {} --every-ms {}{}{}{}{}{}{}",
             self.nodes,
             list(&self.workloads),
             list(&self.nemeses),
@@ -65,6 +67,7 @@ impl Settings {
             self.clients,
             self.faults_at_once,
             self.every_ms,
+            option("--pause-ms", self.pause_ms),
             option("--faults", self.faults),
             option("--write-gap-ms-max", self.write_gap_ms_max),
             if self.tls { " --tls" } else { "" },

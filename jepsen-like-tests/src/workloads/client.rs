@@ -216,10 +216,10 @@ impl Client {
         tokio::time::sleep(Duration::from_millis(wait)).await;
     }
 
-    /// Sleeps for a random time of at most `up_to`.
+    /// Sleeps for a random time of at most `up_to`, plus the run's own pause.
     pub(super) async fn pause(&mut self, up_to: Duration) {
         let pause = up_to.mul_f64(self.rng.random_range(0.0..1.0));
-        tokio::time::sleep(pause).await;
+        tokio::time::sleep(pause + self.stage.pause).await;
     }
 }
 

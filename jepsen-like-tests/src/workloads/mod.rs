@@ -20,6 +20,7 @@ pub mod streams;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use anyhow::Result;
 use async_trait::async_trait;
@@ -42,21 +43,30 @@ pub struct RunContext {
     pub seed: u64,
     /// The number of clients for workloads that do not have a fixed number.
     pub clients: u64,
+    /// The time that is added to each pause of a client.
+    pause: Duration,
     stopping: AtomicBool,
 }
 
 impl RunContext {
     /// Creates the context of a run, with [`CLIENTS`] clients per workload.
     pub fn new(cluster: Arc<Cluster>, history: Arc<History>, seed: u64) -> Arc<Self> {
-        Self::with_clients(cluster, history, seed, CLIENTS)
+        Self::with_clients(cluster, history, seed, CLIENTS, Duration::ZERO)
     }
 
-    pub fn with_clients(cluster: Arc<Cluster>, history: Arc<History>, seed: u64, clients: u64) -> Arc<Self> {
+    pub fn with_clients(
+        cluster: Arc<Cluster>,
+        history: Arc<History>,
+        seed: u64,
+        clients: u64,
+        pause: Duration,
+    ) -> Arc<Self> {
         Arc::new(Self {
             cluster,
             history,
             seed,
             clients,
+            pause,
             stopping: AtomicBool::new(false),
         })
     }

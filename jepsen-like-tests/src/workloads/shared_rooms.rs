@@ -92,7 +92,7 @@ async fn work(mut client: Client, writes: Arc<impl RoomWriter>, rooms: Arc<Rooms
         } else if let Some(seq) = writes.write(&mut client, &room).await? {
             rooms.rotate_if_full(&mut client, lane, &room, seq).await?;
         }
-        tokio::time::sleep(THINK).await;
+        tokio::time::sleep(THINK + client.stage.pause).await;
     }
     Ok(())
 }

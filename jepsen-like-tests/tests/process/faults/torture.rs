@@ -107,6 +107,7 @@ fn settings(out: &Path, faults: &[Simple], seconds: u64) -> Settings {
         write_gap_ms_max: None,
         seed: 7,
         clients: 2,
+        pause_ms: None,
         // A cluster of three nodes tolerates one faulty node at a time.
         faults_at_once: 1,
         every_ms: 500,
