@@ -512,10 +512,10 @@ impl Operation {
     pub(crate) fn unconditional(mut self) -> Self {
         let conditions = [header::IF_MATCH, header::IF_NONE_MATCH, IF_LOCK];
         self.headers.retain(|name| !conditions.contains(name));
-        let of_the_log = [Code::IdempotencyMismatch, Code::PreconditionFailed, Code::LockLost];
+        let of_the_log = [Code::PreconditionFailed, Code::LockLost];
         self.errors
             .retain(|kind| !of_the_log.iter().any(|code| *kind == Kind::Refused(*code)));
-        self
+        self.without_idempotency_key()
     }
 
     /// Declares that the command takes no idempotency key, so its result is never replayed.
@@ -524,6 +524,12 @@ impl Operation {
         self.errors
             .retain(|kind| *kind != Kind::Refused(Code::IdempotencyMismatch));
         self
+    }
+
+    /// Returns whether the command gets the request's idempotency key. Handlers cannot drop the key themselves, so the
+    /// reference says what they do.
+    pub(crate) fn stores_key(&self) -> bool {
+        self.errors.contains(&Kind::Refused(Code::IdempotencyMismatch))
     }
 
     /// Declares that the read does not accept `X-Quorate-Min-Position`, because it does not query a single node's

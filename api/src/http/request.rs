@@ -164,7 +164,7 @@ impl Call {
         Ok(WriteIntent {
             caller: credentials::caller(&self.app.accounts, &self.parts.headers)?,
             conditions: headers::conditions(&self.parts.headers)?,
-            idempotency_key: headers::idempotency_key(&self.parts.headers)?,
+            idempotency_key: headers::idempotency_key(&self.parts.headers)?.filter(|_| self.operation.stores_key()),
             fingerprint_body: None,
             is_anonymous: false,
             options: WriteOptions {
@@ -215,11 +215,6 @@ impl Call {
     pub(crate) fn token(&self) -> Option<String> {
         let value = self.parts.headers.get(header::AUTHORIZATION)?.to_str().ok()?;
         credentials::bearer(value).map(str::to_owned)
-    }
-
-    /// Parses the headers and query string of a sign-in.
-    pub(crate) fn sign_in_intent(&self) -> Result<WriteIntent, Problem> {
-        Ok(self.write_intent()?.without_key())
     }
 
     /// Admits a sign-in. It needs no token, but a token that is sent must be valid, as on every route. The node then
@@ -306,14 +301,6 @@ impl WriteIntent {
 
     pub(crate) fn set_fingerprint_body(&mut self, body: Bytes) {
         self.fingerprint_body = Some(body);
-    }
-
-    /// Drops the idempotency key, for a command that takes none.
-    pub(crate) fn without_key(self) -> Self {
-        Self {
-            idempotency_key: None,
-            ..self
-        }
     }
 
     /// Adopts the idempotency key of `stranger`, an unauthenticated sign-up request. The command is proposed as root,

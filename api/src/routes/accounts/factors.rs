@@ -134,7 +134,7 @@ async fn begin_totp(call: Call) -> Result<Response, Problem> {
 
 async fn put_totp(call: Call) -> Result<Response, Problem> {
     let new: wire::NewTotp = call.json()?;
-    let intent = call.write_intent()?.without_key();
+    let intent = call.write_intent()?;
     check_typed("secret", &new.secret)?;
     check_typed("code", &new.code)?;
     let (context, terms) = intent.into_context(&call)?;
@@ -143,7 +143,7 @@ async fn put_totp(call: Call) -> Result<Response, Problem> {
 }
 
 async fn replace_codes(call: Call) -> Result<Response, Problem> {
-    let (context, terms) = call.write_intent()?.without_key().into_context(&call)?;
+    let (context, terms) = call.write_intent()?.into_context(&call)?;
     let committed = codes::add(&call.app, &context, terms, NewFactor::RecoveryCodes, true).await?;
     Ok(with_codes(&committed))
 }
@@ -160,7 +160,7 @@ async fn confirm(call: Call) -> Result<Response, Problem> {
             ));
         }
     };
-    let (context, terms) = call.write_intent()?.without_key().into_context(&call)?;
+    let (context, terms) = call.write_intent()?.into_context(&call)?;
     let committed = confirmation::confirm(&call.app, &context, terms, evidence).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }

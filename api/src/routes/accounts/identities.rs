@@ -78,7 +78,7 @@ pub(super) fn routes(table: Table) -> Table {
 /// Exchanges a JWT for a new session. If the request carries a session token, extends that session instead.
 pub(super) async fn sign_in(call: &Call, session: wire::JwtSession) -> Result<Response, Problem> {
     let (jwt, device) = (session.jwt, session.device);
-    let intent = call.sign_in_intent()?;
+    let intent = call.write_intent()?;
     check_size(&jwt)?;
     checks::optional(device.as_deref(), fields::device)?;
     let own = match intent.caller() {

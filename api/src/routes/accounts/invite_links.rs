@@ -120,7 +120,7 @@ struct NewInvitePolicy {
 
 async fn create(call: Call) -> Result<Response, Problem> {
     let new: wire::NewInviteLink = parse(&call)?;
-    let intent = call.write_intent()?.without_key();
+    let intent = call.write_intent()?;
     let token = token::for_invite();
     let command = CreateInviteLink {
         recipient: Recipient::Token(token::hash(&token)),
@@ -195,7 +195,7 @@ async fn preview(call: Call) -> Result<Response, Problem> {
 
 async fn sign_up(call: Call) -> Result<Response, Problem> {
     let new: wire::InviteSignUp = parse(&call)?;
-    let intent = call.sign_in_intent()?;
+    let intent = call.write_intent()?;
     checks::name("user", &new.user)?;
     checks::optional(new.display_name.as_deref(), fields::display_name)?;
     checks::password(&new.password)?;

@@ -46,7 +46,7 @@ pub(super) fn routes(table: Table) -> Table {
 
 async fn create(call: Call) -> Result<Response, Problem> {
     let new: wire::NewKey = call.json()?;
-    let intent = call.write_intent()?.without_key();
+    let intent = call.write_intent()?;
     let token = token::for_key();
     let command = AddKey::new(call.name("user")?, new.name, token::hash(&token), new.ttl_ms);
     let committed = call.write_checked(intent, command).await?;

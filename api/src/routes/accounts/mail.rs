@@ -149,7 +149,7 @@ async fn get_server(call: Call) -> Result<Response, Problem> {
 
 async fn put_server(call: Call) -> Result<Response, Problem> {
     let new: wire::NewMailServer = call.json()?;
-    let intent = call.write_intent()?.without_key();
+    let intent = call.write_intent()?;
     let (security, port) = match new.security.as_deref() {
         None | Some("starttls") => (Security::StartTls, 587),
         Some("tls") => (Security::Tls, 465),
@@ -178,8 +178,7 @@ async fn put_server(call: Call) -> Result<Response, Problem> {
 }
 
 async fn delete_server(call: Call) -> Result<Response, Problem> {
-    call.write_no_content(call.write_intent()?.without_key(), SetMailServer(None))
-        .await
+    call.write_no_content(call.write_intent()?, SetMailServer(None)).await
 }
 
 async fn try_out(call: Call) -> Result<Response, Problem> {
@@ -195,7 +194,7 @@ async fn try_out(call: Call) -> Result<Response, Problem> {
 
 async fn request_reset(call: Call) -> Result<Response, Problem> {
     let to: wire::MailRecipient = call.json()?;
-    let (intent, email) = (call.sign_in_intent()?, to.email.trim());
+    let (intent, email) = (call.write_intent()?, to.email.trim());
     fields::email(email).map_err(Problem::refused)?;
     let intent = call.admit_sign_in(intent).await?;
     call.app.sign_ins.check(Request::address(&call), "mail reset")?;
@@ -213,7 +212,7 @@ fn token_in_path(call: &Call) -> Result<String, Problem> {
 }
 
 async fn unsubscribe(call: Call) -> Result<Response, Problem> {
-    let (intent, token) = (call.sign_in_intent()?, token::hash(&token_in_path(&call)?));
+    let (intent, token) = (call.write_intent()?, token::hash(&token_in_path(&call)?));
     let intent = call.admit_sign_in(intent).await?;
     call.app.sign_ins.check(Request::address(&call), "mail unsubscribe")?;
     call.write_no_content(intent, Unsubscribe(token)).await
@@ -252,5 +251,5 @@ async fn confirm(call: Call) -> Result<Response, Problem> {
 
 async fn set_digests(call: Call) -> Result<Response, Problem> {
     let command = WantDigests(call.parts.method == http::Method::PUT);
-    call.write_no_content(call.write_intent()?.without_key(), command).await
+    call.write_no_content(call.write_intent()?, command).await
 }

@@ -134,7 +134,7 @@ async fn begin_registration(call: Call) -> Result<Response, Problem> {
 
 async fn finish_registration(call: Call) -> Result<Response, Problem> {
     let NewPasskey { name, credential } = parse(&call)?;
-    let intent = call.write_intent()?.without_key();
+    let intent = call.write_intent()?;
     fields::credential_name(&name).map_err(Problem::refused)?;
     let (context, terms) = intent.into_context(&call)?;
     let committed = passkeys::finish_registration(&call.app, &context, terms, name, credential.into()).await?;
@@ -166,7 +166,7 @@ async fn begin_sign_in(call: Call) -> Result<Response, Problem> {
 
 async fn finish_sign_in(call: Call) -> Result<Response, Problem> {
     let PasskeySession { credential, device } = parse(&call)?;
-    let intent = call.sign_in_intent()?;
+    let intent = call.write_intent()?;
     checks::optional(device.as_deref(), fields::device)?;
     let (context, terms) = call.admit_sign_in(intent).await?.into_context(&call)?;
     sessions::signed_in(passkeys::finish_sign_in(&call.app, &context, terms, credential.into(), device).await?)

@@ -61,7 +61,7 @@ pub(super) fn routes(table: Table) -> Table {
 
 pub(super) async fn open(call: Call) -> Result<Response, Problem> {
     let wire::OpenSession { device, ttl_ms } = call.json_or_default()?;
-    let intent = call.write_intent()?.without_key();
+    let intent = call.write_intent()?;
     let user = call.name("user")?;
     checks::optional(device.as_deref(), fields::device)?;
     let ttl_ms = ttl_ms.unwrap_or(call.app.accounts.session_ttl_ms);
@@ -78,7 +78,7 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
 }
 
 pub(super) async fn create_reset_token(call: Call) -> Result<Response, Problem> {
-    let intent = call.write_intent()?.without_key();
+    let intent = call.write_intent()?;
     let token = token::for_password();
     let command = AllowPassword {
         user: call.name("user")?,
@@ -97,7 +97,7 @@ pub(super) async fn create_reset_token(call: Call) -> Result<Response, Problem> 
 
 pub(super) async fn set(call: Call) -> Result<Response, Problem> {
     let wire::NewPassword { token, password } = call.json()?;
-    let intent = call.sign_in_intent()?;
+    let intent = call.write_intent()?;
     let user: String = call.name("user")?.nfc().collect();
     checks::password(&password)?;
     let (context, terms) = call.admit_sign_in(intent).await?.into_context(&call)?;
@@ -107,7 +107,7 @@ pub(super) async fn set(call: Call) -> Result<Response, Problem> {
 
 async fn change(call: Call) -> Result<Response, Problem> {
     let change: wire::PasswordChange = call.json()?;
-    let intent = call.write_intent()?.without_key();
+    let intent = call.write_intent()?;
     checks::password(&change.old_password)?;
     checks::password(&change.password)?;
     let (context, terms) = intent.into_context(&call)?;

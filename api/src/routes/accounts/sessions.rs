@@ -137,7 +137,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
         wire::Credentials::Ticket(session) => return with_ticket(&call, session).await,
         _ => return Err(Problem::bad_request("this node does not know this way to sign in")),
     };
-    let intent = call.sign_in_intent()?;
+    let intent = call.write_intent()?;
     let user = check_typed(&user, &password)?;
     code.as_deref()
         .map(|code| factors::check_typed("code", code))
@@ -149,7 +149,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
 }
 
 async fn with_ticket(call: &Call, session: wire::TicketSession) -> Result<Response, Problem> {
-    let intent = call.sign_in_intent()?;
+    let intent = call.write_intent()?;
     checks::optional(session.device.as_deref(), fields::device)?;
     let (context, terms) = call.admit_sign_in(intent).await?.into_context(call)?;
     let ticket = (&*session.ticket, session.verifier.as_deref());
@@ -184,6 +184,6 @@ pub(super) fn signed_in((token, committed): SignedIn) -> Result<Response, Proble
 pub(super) async fn delete_current(call: Call) -> Result<Response, Problem> {
     // Ignore the idempotency key. The token is invalid after the sign-out, so a retry would fail authentication before
     // it could get the stored result.
-    let intent = call.write_intent()?.without_key();
+    let intent = call.write_intent()?;
     call.write_no_content(intent, EndSession).await
 }

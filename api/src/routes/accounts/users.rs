@@ -159,7 +159,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
         }
         true => {
             call.refuse_in_transaction("a sign-up")?;
-            let as_root = call.admit_sign_in(call.sign_in_intent()?).await?;
+            let as_root = call.admit_sign_in(call.write_intent()?).await?;
             let from = call.app.sign_ins.check(call.address(), &user)?;
             let names = CheckSignUpNames::new(user.clone(), display_name.clone());
             call.app.check_sign_up_names(&call, names, as_root.deadline()).await?;

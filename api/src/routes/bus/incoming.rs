@@ -93,7 +93,7 @@ async fn create(call: Call) -> Result<Response, Problem> {
         .as_ref()
         .map_or(Ok(()), |sender| checks::name("sender", sender))?;
     // Ignore the idempotency key, because a replayed response could not contain the secret.
-    let (intent, secret) = (call.write_intent()?.without_key(), token::for_incoming());
+    let (intent, secret) = (call.write_intent()?, token::for_incoming());
     let command = AddIncoming {
         room: call.name("room")?,
         name,

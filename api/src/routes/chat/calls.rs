@@ -69,7 +69,7 @@ pub(super) fn routes(table: Table) -> Table {
 async fn start(call: Call) -> Result<Response, Problem> {
     let wire::NewCall { peer, video, .. } = call.json()?;
     calls::check_peer(&peer).map_err(Problem::refused)?;
-    let (intent, room) = (call.write_intent()?.without_key(), call.name("room")?);
+    let (intent, room) = (call.write_intent()?, call.name("room")?);
     let committed = call.write(intent, StartCall::new(room.clone(), peer, video)).await?;
     Ok(render(room, &committed.result)?.with_commit(&committed))
 }
@@ -83,14 +83,14 @@ async fn get(call: Call) -> Result<Response, Problem> {
 
 async fn join(call: Call, is_renewal: bool) -> Result<Response, Problem> {
     let peer = peer(&call)?;
-    let (intent, room) = (call.write_intent()?.without_key(), call.name("room")?);
+    let (intent, room) = (call.write_intent()?, call.name("room")?);
     let command = JoinCall::new(room.clone(), call.seq("seq")?, peer, is_renewal);
     let committed = call.write(intent, command).await?;
     Ok(render(room, &committed.result)?.with_commit(&committed))
 }
 
 async fn leave(call: Call, peer: Option<String>) -> Result<Response, Problem> {
-    let intent = call.write_intent()?.without_key();
+    let intent = call.write_intent()?;
     let command = LeaveCall::new(call.name("room")?, call.seq("seq")?, peer);
     call.write_no_content(intent, command).await
 }

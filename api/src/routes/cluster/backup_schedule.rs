@@ -51,7 +51,7 @@ pub(super) fn routes(table: Table) -> Table {
 
 async fn put(call: Call) -> Result<Response, Problem> {
     let new: wire::NewBackupSchedule = call.json()?;
-    let (admin, intent) = (call.admin_intent(&call.params()?)?, call.write_intent()?.without_key());
+    let (admin, intent) = (call.admin_intent(&call.params()?)?, call.write_intent()?);
     let plan = Plan {
         place: new.place,
         every_ms: new.every_ms,
@@ -66,8 +66,7 @@ async fn put(call: Call) -> Result<Response, Problem> {
 }
 
 async fn delete(call: Call) -> Result<Response, Problem> {
-    call.write_no_content(call.write_intent()?.without_key(), UnscheduleBackups)
-        .await
+    call.write_no_content(call.write_intent()?, UnscheduleBackups).await
 }
 
 async fn get(call: Call) -> Result<Response, Problem> {

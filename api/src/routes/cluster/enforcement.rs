@@ -48,6 +48,6 @@ async fn get(call: Call) -> Result<Response, Problem> {
 
 async fn put(call: Call) -> Result<Response, Problem> {
     let wire::NewAuthRule { waived: is_waived, .. } = call.json()?;
-    let intent = call.write_intent()?.without_key();
+    let intent = call.write_intent()?;
     call.write_no_content(intent, WaiveAccounts { is_waived }).await
 }

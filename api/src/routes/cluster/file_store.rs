@@ -43,7 +43,7 @@ pub(super) fn routes(table: Table) -> Table {
 async fn put(call: Call) -> Result<Response, Problem> {
     let wire::NewFileStore { store, .. } = call.json()?;
     let admin = call.admin_intent(&call.params()?)?;
-    let (intent, mut command) = (call.write_intent()?.without_key(), SetFileLocation::default());
+    let (intent, mut command) = (call.write_intent()?, SetFileLocation::default());
     if store != NODES {
         let url = store.trim_end_matches('/');
         check_url(url).map_err(Problem::refused)?;

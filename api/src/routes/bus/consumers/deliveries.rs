@@ -60,7 +60,7 @@ pub(super) async fn next(call: Call) -> Result<Response, Problem> {
         let (taken, due_in_ms) = match (peeked.answer, std::mem::take(&mut must_take)) {
             (Peeked::Wait { due_in_ms }, false) => (None, due_in_ms),
             _ => {
-                let intent = call.write_intent()?.without_key();
+                let intent = call.write_intent()?;
                 (Some(call.write(intent, take.clone()).await?), Some(0))
             }
         };
@@ -107,7 +107,7 @@ async fn deliver(call: &Call, queue: Queue, taken: Taken, at: Position) -> Resul
             ..settle(queue)
         };
         // If this fails, the deliveries return to the queue when their visibility time-out expires.
-        let _ = call.write(call.write_intent()?.without_key(), give_back).await;
+        let _ = call.write(call.write_intent()?, give_back).await;
     }
     let repeated = sent.iter().filter(|delivery| delivery.attempt > 1).count() as u64;
     call.app.bus.redeliveries.inc_by(repeated);
@@ -142,7 +142,7 @@ async fn build_response(call: &Call, taken: &Taken, at: Position) -> Result<(Res
 
 pub(super) async fn ack(call: Call) -> Result<Response, Problem> {
     let bodies::Acknowledge { ids } = call.json()?;
-    let (ids, intent) = (delivery_ids(&ids.0)?, call.write_intent()?.without_key());
+    let (ids, intent) = (delivery_ids(&ids.0)?, call.write_intent()?);
     let queue = Queue::group(call.name("group")?);
     let (position, late) = acks::ack(&call, intent, AckDeliveries::new(queue, ids)).await?;
     let response = reply::empty(StatusCode::NO_CONTENT).with_position(position);
@@ -154,7 +154,7 @@ pub(super) async fn ack(call: Call) -> Result<Response, Problem> {
 
 pub(super) async fn extend(call: Call) -> Result<Response, Problem> {
     let bodies::ExtendDeliveries { ids, visibility_ms } = call.json()?;
-    let (ids, intent) = (delivery_ids(&ids.0)?, call.write_intent()?.without_key());
+    let (ids, intent) = (delivery_ids(&ids.0)?, call.write_intent()?);
     let command = ExtendDeliveries::new(Queue::group(call.name("group")?), ids, visibility_ms);
     let committed = call.write_checked(intent, command).await?;
     let mut extended = wire::Extended::default();
@@ -174,7 +174,7 @@ pub(super) async fn nack(call: Call) -> Result<Response, Problem> {
         Nack { id, delay_ms, reason }
     };
     let nacks = delivery_ids(&ids.0)?.into_iter().map(nack).collect();
-    let intent = call.write_intent()?.without_key();
+    let intent = call.write_intent()?;
     let queue = Queue::group(call.name("group")?);
     call.write_no_content(intent, SettleDeliveries { nacks, ..settle(queue) })
         .await
