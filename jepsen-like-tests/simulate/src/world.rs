@@ -309,8 +309,8 @@ impl World {
             Err(what) => return Err(split(what)),
         };
         let leads = |node: &NodeView| Some((node.leader_term?, node.id));
-        self.leading = seen.values().filter_map(leads).collect();
-        for node in seen.values() {
+        self.leading = seen.iter().filter_map(leads).collect();
+        for node in seen {
             if let Some(term) = node.leader_term
                 && self.leaders.insert((term, node.id))
             {

@@ -51,7 +51,8 @@ impl Image {
     }
 
     fn last(&self) -> Option<LogId> {
-        self.last_within(Some(u64::MAX))
+        let last = self.records.last_key_value();
+        last.map(|(_, record)| record.id).or(self.purged)
     }
 
     /// Returns the last log id, ignoring all entries above index `end`. If `end` is `None`, all entries are ignored.

@@ -7,6 +7,7 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use quorate_state_machine::engine::view::Visitor;
 use quorate_state_machine::{Change, Fatal, View};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_128_with_seed};
 
 use super::hash::StateHash;
 use super::{Applied, DeferredHash, StateStore, USER_KEYS_FROM, applied, refuse_reserved};
@@ -24,25 +25,40 @@ const FILE: &str = "state";
 struct Image {
     /// Shared with clones until the next change (copy on write).
     rows: Arc<BTreeMap<Vec<u8>, Vec<u8>>>,
+    /// The XOR of the hashes of all rows.
+    fingerprint: u128,
     applied: Applied,
     installed: Option<LogId>,
 }
 
 impl Image {
     fn apply(&mut self, changes: Vec<Change>, applied: Applied) {
-        let rows = Arc::make_mut(&mut self.rows);
         for change in changes {
             match change {
-                Change::Put { key, value } => drop(rows.insert(key, value)),
-                Change::Delete { key } => drop(rows.remove(&key)),
+                Change::Put { key, value } => self.put(key, value),
+                Change::Delete { key } => self.delete(&key),
                 Change::DeleteRange { from, to } if from < to => {
-                    let doomed: Vec<_> = rows.range(from..to).map(|(key, _)| key.clone()).collect();
-                    doomed.iter().for_each(|key| drop(rows.remove(key)));
+                    let doomed: Vec<_> = self.rows.range(from..to).map(|(key, _)| key.clone()).collect();
+                    doomed.iter().for_each(|key| self.delete(key));
                 }
                 Change::DeleteRange { .. } => {}
             }
         }
         self.applied = applied;
+    }
+
+    fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
+        let seed = xxh3_64(&key);
+        self.fingerprint ^= xxh3_128_with_seed(&value, seed);
+        if let Some(old) = Arc::make_mut(&mut self.rows).insert(key, value) {
+            self.fingerprint ^= xxh3_128_with_seed(&old, seed);
+        }
+    }
+
+    fn delete(&mut self, key: &[u8]) {
+        if let Some(old) = Arc::make_mut(&mut self.rows).remove(key) {
+            self.fingerprint ^= xxh3_128_with_seed(&old, xxh3_64(key));
+        }
     }
 }
 
@@ -78,6 +94,12 @@ impl MemoryState {
     /// Simulates a crash that loses all unsynced writes, and returns the state that a restarted process would find.
     pub fn crash(&self) -> MemoryState {
         self.crash_keeping(0)
+    }
+
+    /// Returns a hash of all rows in constant time. It is not comparable with [`StateStore::state_hash`].
+    #[doc(hidden)]
+    pub fn fingerprint(&self) -> u128 {
+        self.read_lock().readable.fingerprint
     }
 
     /// Returns the number of unsynced writes, which a crash may lose.
@@ -244,13 +266,40 @@ fn load(dir: &Path) -> std::io::Result<Image> {
     let mut parts = parts.into_iter();
     let first = parts.next().ok_or_else(|| damaged("it is empty".to_owned()))?;
     let applied = applied::decode(&first).map_err(|error| damaged(error.to_string()))?;
-    let mut rows = BTreeMap::new();
-    while let (Some(key), Some(value)) = (parts.next(), parts.next()) {
-        rows.insert(key, value);
-    }
-    Ok(Image {
-        rows: Arc::new(rows),
+    let mut image = Image {
         applied,
-        installed: None,
-    })
+        ..Image::default()
+    };
+    while let (Some(key), Some(value)) = (parts.next(), parts.next()) {
+        image.put(key, value);
+    }
+    Ok(image)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fingerprint_depends_on_the_rows_and_not_on_their_history() {
+        let put = |key: u8, value: u8| Change::Put {
+            key: vec![key],
+            value: vec![value],
+        };
+        let after = |changes: Vec<Change>| {
+            let mut image = Image::default();
+            image.apply(changes, Applied::default());
+            image.fingerprint
+        };
+        let expected = after(vec![put(1, 1), put(2, 2)]);
+        let mut detour = vec![put(4, 4), put(3, 3), put(2, 9), put(2, 2), put(1, 1)];
+        detour.push(Change::Delete { key: vec![3] });
+        detour.push(Change::DeleteRange {
+            from: vec![4],
+            to: vec![5],
+        });
+        assert_eq!(after(detour), expected);
+        assert_ne!(after(vec![put(1, 2), put(2, 1)]), expected);
+        assert_ne!(after(vec![put(1, 1)]), expected);
+    }
 }

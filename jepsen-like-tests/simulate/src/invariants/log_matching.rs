@@ -23,6 +23,9 @@ impl Invariant for LogMatching {
     fn check(&mut self, nodes: &[NodeView]) -> Result<(), String> {
         for node in nodes {
             let checked = self.checked.get(&node.id).copied();
+            if checked == node.ids.last_key_value().map(|(_, last)| *last) {
+                continue;
+            }
             let unchanged = checked.filter(|checked| node.ids.get(&checked.index) == Some(checked));
             let from = unchanged.map_or(0, |checked| checked.index);
             let mut before = None;

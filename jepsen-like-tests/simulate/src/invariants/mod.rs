@@ -39,6 +39,21 @@ pub(crate) struct NodeView {
 }
 
 impl NodeView {
+    fn new(id: u64, disk: Disk) -> Self {
+        Self {
+            id,
+            leader_term: None,
+            log: disk.log.state(),
+            durable: disk.log.durable_state(),
+            applied: None,
+            configs: Vec::new(),
+            disk,
+            ids: BTreeMap::new(),
+            truncated: Vec::new(),
+            has_restarted: false,
+        }
+    }
+
     /// Returns whether the entry would survive a crash of this node, either in the log or as part of the state.
     pub(crate) fn is_durable(&self, id: LogId) -> bool {
         let covered = |upto: Option<LogId>| upto.is_some_and(|upto| upto.index >= id.index);
@@ -84,7 +99,8 @@ fn has_majority(config: &[BTreeSet<u64>], nodes: &BTreeSet<u64>) -> bool {
 /// Observes all nodes and checks the invariants after every step.
 pub(crate) struct InvariantChecker {
     invariants: Vec<Box<dyn Invariant>>,
-    seen: BTreeMap<u64, NodeView>,
+    /// Sorted by id. Each step updates the views in place.
+    seen: Vec<NodeView>,
     runs: BTreeMap<u64, u64>,
 }
 
@@ -92,7 +108,7 @@ impl InvariantChecker {
     pub(crate) fn new() -> Self {
         Self {
             invariants: all(),
-            seen: BTreeMap::new(),
+            seen: Vec::new(),
             runs: BTreeMap::new(),
         }
     }
@@ -104,64 +120,56 @@ impl InvariantChecker {
     }
 
     /// Returns the observed state of each node, or an error that describes the first violated invariant.
-    pub(crate) fn check<'a>(
-        &mut self,
-        nodes: impl Iterator<Item = &'a Node>,
-    ) -> Result<&BTreeMap<u64, NodeView>, String> {
-        let mut now = Vec::new();
+    pub(crate) fn check<'a>(&mut self, nodes: impl Iterator<Item = &'a Node>) -> Result<&[NodeView], String> {
         for node in nodes {
-            let before = self.seen.remove(&node.id);
-            let is_new = self.runs.insert(node.id, node.run_number()) != Some(node.run_number());
-            now.push(observe(node, before, is_new));
+            let at = self.seen.partition_point(|view| view.id < node.id);
+            let run_before = self.runs.insert(node.id, node.run_number());
+            if run_before.is_none() {
+                self.seen.insert(at, NodeView::new(node.id, node.disk()));
+            }
+            observe(node, &mut self.seen[at], run_before != Some(node.run_number()));
         }
         for invariant in &mut self.invariants {
             invariant
-                .check(&now)
+                .check(&self.seen)
                 .map_err(|what| format!("{}: {what}", invariant.name()))?;
         }
-        self.seen = now.into_iter().map(|seen| (seen.id, seen)).collect();
-        Ok(&self.seen)
+        Ok(self.seen.as_slice())
     }
 }
 
-fn observe(node: &Node, before: Option<NodeView>, is_new: bool) -> NodeView {
-    let disk = node.disk();
-    let log = disk.log.state();
-    let mut ids = before.map(|before| before.ids).unwrap_or_default();
-    let truncated = update_ids(&mut ids, &disk, &log);
-    let core = node.core();
-    let (leads, configs) = match &core {
-        Some(core) => {
-            let metrics = core.raft.server_metrics();
-            let metrics = metrics.borrow_watched();
-            let config = |of: &raft_node::raft::types::StoredMembership| of.membership().get_joint_config().clone();
-            (
-                metrics.state.is_leader().then_some(metrics.vote.leader_id.term),
-                vec![
-                    config(&metrics.membership_config),
-                    config(&metrics.committed_membership_config),
-                ],
-            )
-        }
-        None => (None, Vec::new()),
+fn observe(node: &Node, view: &mut NodeView, has_restarted: bool) {
+    view.has_restarted = has_restarted;
+    // Only a start replaces the disk.
+    if has_restarted {
+        view.disk = node.disk();
+    }
+    view.log = view.disk.log.state();
+    view.durable = view.disk.log.durable_state();
+    view.truncated = update_ids(&mut view.ids, &view.disk, &view.log);
+    let Some(core) = node.core() else {
+        (view.leader_term, view.applied) = (None, None);
+        view.configs.clear();
+        return;
     };
-    NodeView {
-        id: node.id,
-        leader_term: leads,
-        durable: disk.log.durable_state(),
-        log,
-        applied: core.and_then(|core| core.applied.borrow().log_id),
-        configs,
-        disk,
-        ids,
-        truncated,
-        has_restarted: is_new,
+    view.applied = core.applied.borrow().log_id;
+    let metrics = core.raft.server_metrics();
+    let metrics = metrics.borrow_watched();
+    view.leader_term = metrics.state.is_leader().then_some(metrics.vote.leader_id.term);
+    let configs = [
+        metrics.membership_config.membership().get_joint_config(),
+        metrics.committed_membership_config.membership().get_joint_config(),
+    ];
+    if !view.configs.iter().eq(configs) {
+        view.configs = configs.into_iter().cloned().collect();
     }
 }
 
 /// Updates `ids` to match the log. Returns the entries that were removed from the end of the log.
 fn update_ids(ids: &mut BTreeMap<u64, LogId>, disk: &Disk, log: &LogState) -> Vec<LogId> {
-    if let Some(purged) = log.purged {
+    if let Some(purged) = log.purged
+        && ids.first_key_value().is_some_and(|(first, _)| *first <= purged.index)
+    {
         *ids = ids.split_off(&(purged.index + 1));
     }
     let mut gone = Vec::new();
@@ -205,18 +213,10 @@ mod tests {
         });
         disk.log.append(records.collect(), Box::new(|_| {}));
         disk.log.flush();
-        let log = disk.log.state();
         NodeView {
-            id: node,
-            leader_term: None,
-            durable: log,
-            log,
-            applied: None,
             configs: vec![vec![VOTERS.into()]],
-            disk,
             ids: ids.iter().map(|id| (id.index, *id)).collect(),
-            truncated: Vec::new(),
-            has_restarted: false,
+            ..NodeView::new(node, disk)
         }
     }
 

@@ -1,11 +1,10 @@
 use std::collections::BTreeMap;
 
 use quorate_storage::log::LogId;
-use quorate_storage::state::StateStore;
 
 use super::{Invariant, NodeView};
 
-/// The number of steps between two checks. Hashing all states after every step would dominate the run time.
+/// The number of steps between two checks.
 const EVERY_STEPS: u64 = 50;
 /// The maximum number of hashes kept for comparison with nodes that lag behind.
 const REMEMBERED_MAX: usize = 10_000;
@@ -34,7 +33,7 @@ impl Invariant for SameStates {
         }
         for node in nodes.iter().filter(|node| Some(node.id) != self.wrong_node) {
             let Some(applied) = node.applied else { continue };
-            let hash = node.state().state_hash().map_err(|error| error.to_string())?;
+            let hash = node.state().fingerprint();
             let (first, expected) = *self.hashes.entry(applied).or_insert((node.id, hash));
             if expected != hash {
                 return Err(format!("nodes {first} and {} differ after {applied}", node.id));

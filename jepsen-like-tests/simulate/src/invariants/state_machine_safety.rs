@@ -9,7 +9,7 @@ use super::{Invariant, NodeView};
 #[derive(Default)]
 pub(super) struct StateMachineSafety {
     applied: BTreeMap<u64, LogId>,
-    upto: BTreeMap<u64, u64>,
+    upto: BTreeMap<u64, LogId>,
 }
 
 impl Invariant for StateMachineSafety {
@@ -20,12 +20,15 @@ impl Invariant for StateMachineSafety {
     fn check(&mut self, nodes: &[NodeView]) -> Result<(), String> {
         for node in nodes {
             let Some(last) = node.applied else { continue };
+            let before = self.upto.insert(node.id, last);
+            if before == Some(last) && !node.has_restarted {
+                continue;
+            }
             // A restarted node reapplies the entries that its state lost in the crash.
             let from = match node.has_restarted {
                 true => 0,
-                false => self.upto.get(&node.id).map_or(0, |upto| upto + 1),
+                false => before.map_or(0, |before| before.index + 1),
             };
-            self.upto.insert(node.id, last.index);
             let newly = node.ids.range(from..=last.index.max(from)).map(|(_, id)| *id);
             for id in newly.filter(|id| id.index <= last.index).chain([last]) {
                 let first = *self.applied.entry(id.index).or_insert(id);
