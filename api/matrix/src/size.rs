@@ -14,19 +14,6 @@ use crate::error::Error;
 const FULL_BYTES: usize = 16 << 20;
 /// A read whose response is too large is repeated with at most this many events in a page or timeline.
 pub(crate) const FEWER_EVENTS: [usize; 2] = [32, 1];
-/// A page of history ends after so much Markdown, because each byte is converted to HTML. The client pages on.
-const PAGE_MARKDOWN_BYTES: usize = 1 << 20;
-
-/// Takes the bytes of Markdown in each event. Returns how many of the events belong in the page.
-pub(crate) fn events_in_page(markdown_bytes: impl Iterator<Item = usize>) -> usize {
-    let mut total = 0_usize;
-    let fits = |bytes: &usize| {
-        let before = total;
-        total += *bytes;
-        before < PAGE_MARKDOWN_BYTES
-    };
-    markdown_bytes.take_while(fits).count()
-}
 
 pub(crate) fn is_too_large(reply: &Reply) -> bool {
     match reply {
@@ -75,17 +62,5 @@ impl io::Write for Size {
 
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_page_ends_with_the_event_that_fills_it() {
-        for (bytes, events) in [(0, 5), (PAGE_MARKDOWN_BYTES / 2, 2), (PAGE_MARKDOWN_BYTES * 2, 1)] {
-            assert_eq!(events_in_page([bytes; 5].into_iter()), events);
-        }
     }
 }

@@ -11,7 +11,6 @@ use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 use crate::events::{ClientEvent, Ignored, content_of, members_of_senders};
 use crate::filter::{self, EventFilter};
-use crate::size::events_in_page;
 use crate::tokens::{PageToken, SyncToken};
 
 const EVENTS_DEFAULT: usize = 10;
@@ -72,10 +71,7 @@ pub(super) async fn messages(call: &Call<'_>) -> Reply {
     let read = call.read(true, |state| {
         let (room, ignored) = (state.room(room)?, Ignored::read(state)?);
         let is_wanted = |event: &Event| filter.wants(event) && !ignored.hides(event);
-        let EventPage { mut events, next, .. } = room.events(range.clone(), backwards, limit, &is_wanted)?;
-        let count = events_in_page(events.iter().map(|it| it.dialect.map_or(0, |_| it.content.len())));
-        let next = next.filter(|_| count == events.len());
-        events.truncate(count);
+        let EventPage { events, next, .. } = room.page(range.clone(), backwards, limit, &is_wanted)?;
         // Clients expect an end with every event, and stop at an empty page.
         let last = events
             .last()
@@ -201,9 +197,9 @@ pub(super) async fn context(call: &Call<'_>) -> Reply {
             return Ok(None);
         };
         let is_wanted = |event: &Event| filter.wants(event) && !ignored.hides(event);
-        let before = room.events(Point::START..point, true, limit / 2, &is_wanted)?.events;
+        let before = room.page(Point::START..point, true, limit / 2, &is_wanted)?.events;
         let after = room
-            .events(point.next()..Point::END, false, limit - limit / 2, &is_wanted)?
+            .page(point.next()..Point::END, false, limit - limit / 2, &is_wanted)?
             .events;
         let end = after.last().map_or(point, |last| last.id.point).next();
         let state = match filter.lazy_load_members {
@@ -286,9 +282,13 @@ pub(super) async fn relations(call: &Call<'_>) -> Reply {
 
 /// Adds the reactions and edits of a page's replies, as far as the largest page has space for them.
 fn add_indirect(room: &RoomView<'_>, events: &mut Vec<Event>, backwards: bool, events_max: usize) -> Result<(), Fatal> {
+    let mut markdown_bytes = 0;
     for at in 0..events.len() {
-        if let space @ 1.. = events_max.saturating_sub(events.len()) {
+        if markdown_bytes < EventPage::MARKDOWN_BYTES
+            && let space @ 1.. = events_max.saturating_sub(events.len())
+        {
             let related = room.related(&events[at], None, Point::START..Point::END, true, space)?;
+            markdown_bytes += related.markdown_bytes();
             events.extend(related.events);
         }
     }

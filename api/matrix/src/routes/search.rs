@@ -178,7 +178,7 @@ fn surroundings(
 ) -> Result<Surroundings, Fatal> {
     let read = |range, backwards, limit: Option<usize>| {
         let limit = limit.unwrap_or(CONTEXT_DEFAULT).min(CONTEXT_MAX);
-        room.events(range, backwards, limit, &|event| !ignored.hides(event))
+        room.page(range, backwards, limit, &|event| !ignored.hides(event))
             .map(|page| page.events)
     };
     let point = event.id.point;

@@ -62,7 +62,7 @@ fn read_page(call: &Call<'_>, state: &Snapshot<'_>, room: RoomId, from: Point) -
     let Some(view) = state.find_room(room)?.filter(|view| view.is_in_stay(now)) else {
         return Ok(None);
     };
-    let page = view.events(from..now, false, call.events_max, &|event| !ignored.hides(event))?;
+    let page = view.page(from..now, false, call.events_max, &|event| !ignored.hides(event))?;
     Ok(Some(Page {
         start: PageToken(from),
         end: match page.next {

@@ -7,8 +7,8 @@ use quorate_state_machine::engine::view::Visitor;
 use quorate_state_machine::feeds::journal;
 use quorate_state_machine::matrix::{CreateMatrixRoom, EnableMatrix, Event, Point, ReadMatrix, RoomIndex, SendEvent};
 use quorate_state_machine::{
-    Caller, Command, Conditions, CreateUser, EntryMeta, Envelope, Memory, Overlay, Query, RaiseVersion, SpaceId,
-    TypedQuery, VERSION_MAX, View, apply, query,
+    Caller, Command, Conditions, CreateUser, EntryMeta, Envelope, Memory, NewMessage, Overlay, Query, RaiseVersion,
+    SendMessages, Seq, SpaceId, TypedQuery, VERSION_MAX, View, apply, query,
 };
 use serde_json::json;
 
@@ -179,4 +179,39 @@ fn a_count_reuses_the_timeline_and_the_last_decision_only_while_they_hold() {
         member(json!({ "membership": "join", "displayname": "Tea" })),
     );
     assert_eq!(sync_after(&mut store, &["tea"]).0, (17, 2));
+}
+
+#[test]
+fn pages_for_clients_end_with_the_markdown_that_fills_them() {
+    let mut store = Store::new();
+    store.create_room();
+    let room = store.ask(ada(), ReadMatrix::new(true, |state| Ok(state.joined_rooms()?)))[0];
+    // A root and 17 replies, of which 16 fill a page.
+    for number in 0..18 {
+        let mut message = NewMessage {
+            text: "a".repeat(64 << 10),
+            attributes: Some(r#"{"format":"markdown"}"#.to_owned()),
+            ..NewMessage::default()
+        };
+        message.thread.0 = (number > 0).then_some(Seq(1));
+        let send = SendMessages {
+            room: format!("matrix:{}", room.0),
+            messages: vec![message],
+            batch: false,
+        };
+        store.apply(ada(), send);
+    }
+    let question = ReadMatrix::new(true, |state| {
+        let (view, all) = (state.room(room)?, Point::START..Point::END);
+        // Pushes and application services must get every event.
+        let events = view.events(all.clone(), true, 18, &|_| true)?.events;
+        for page in [
+            view.latest_events(all.clone(), 50, &|_| true)?,
+            view.related(&events[17], None, all, true, 50)?,
+        ] {
+            assert_eq!((page.events.len(), page.next), (16, Some(events[15].id.point)));
+        }
+        Ok(())
+    });
+    store.ask(ada(), question);
 }

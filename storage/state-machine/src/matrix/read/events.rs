@@ -59,6 +59,24 @@ pub struct EventPage {
     pub next: Option<Point>,
 }
 
+impl Event {
+    #[doc(hidden)]
+    pub fn markdown_bytes(&self) -> usize {
+        self.dialect.map_or(0, |_| self.content.len())
+    }
+}
+
+impl EventPage {
+    /// A page for a client ends after so much Markdown, because each byte is converted to HTML. The client pages on.
+    #[doc(hidden)]
+    pub const MARKDOWN_BYTES: usize = 1 << 20;
+
+    #[doc(hidden)]
+    pub fn markdown_bytes(&self) -> usize {
+        self.events.iter().map(Event::markdown_bytes).sum()
+    }
+}
+
 enum Stored {
     Message(Seq, Box<MessageRow>),
     Other(Box<TimelineRow>),
@@ -120,7 +138,7 @@ impl RoomView<'_> {
         Ok(events.into_iter().find(|event| event.id.point == point))
     }
 
-    /// Like [`Self::events`] backwards, but the page ends at the start of a stay. A sync needs that, because a client
+    /// Like [`Self::page`] backwards, but the page ends at the start of a stay. A sync needs that, because a client
     /// would take a state event of an earlier stay for the room's present state.
     #[doc(hidden)]
     pub fn latest_events(
@@ -138,7 +156,7 @@ impl RoomView<'_> {
             is_whole.set(is_whole.get() && is_kept);
             is_kept
         };
-        let mut page = self.events(last.clone(), true, limit, &keeps)?;
+        let mut page = self.page(last.clone(), true, limit, &keeps)?;
         let whole_from = is_whole.get().then_some(page.next.unwrap_or(last.start));
         let has_earlier = range.start.max(self.visible.start) < last.start;
         page.next = page.next.or(has_earlier.then_some(last.start));
@@ -181,8 +199,31 @@ impl RoomView<'_> {
         limit: usize,
         is_wanted: &dyn Fn(&Event) -> bool,
     ) -> Result<EventPage, Fatal> {
+        self.read_events(range, backwards, limit, usize::MAX, is_wanted)
+    }
+
+    /// Like [`Self::events`], for a client. The page also ends after [`EventPage::MARKDOWN_BYTES`].
+    #[doc(hidden)]
+    pub fn page(
+        &self,
+        range: Range<Point>,
+        backwards: bool,
+        limit: usize,
+        is_wanted: &dyn Fn(&Event) -> bool,
+    ) -> Result<EventPage, Fatal> {
+        self.read_events(range, backwards, limit, EventPage::MARKDOWN_BYTES, is_wanted)
+    }
+
+    fn read_events(
+        &self,
+        range: Range<Point>,
+        backwards: bool,
+        limit: usize,
+        markdown_bytes_max: usize,
+        is_wanted: &dyn Fn(&Event) -> bool,
+    ) -> Result<EventPage, Fatal> {
         let mut range = range.start.max(self.visible.start)..range.end.min(self.visible.end);
-        let (mut events, mut skipped) = (Vec::<Event>::new(), 0);
+        let (mut events, mut skipped, mut markdown_bytes) = (Vec::<Event>::new(), 0, 0);
         let bound = |range: &Range<Point>| if backwards { range.end } else { range.start };
         loop {
             // One row more shows whether the page is the last. Another may be a message at the edge of the range.
@@ -201,7 +242,7 @@ impl RoomView<'_> {
                     .into_iter()
                     .filter(|event| range.contains(&event.id.point) && is_wanted(event))
                 {
-                    if events.len() == limit {
+                    if events.len() == limit || markdown_bytes >= markdown_bytes_max {
                         let last = events.last().map(|last| last.id.point);
                         let next = last.map(|last| if backwards { last } else { last.next() });
                         return Ok(EventPage {
@@ -209,6 +250,7 @@ impl RoomView<'_> {
                             next: next.or(Some(bound(&range))),
                         });
                     }
+                    markdown_bytes += event.markdown_bytes();
                     events.push(event);
                 }
                 skipped += usize::from(events.len() == count);
@@ -224,6 +266,28 @@ impl RoomView<'_> {
                 });
             }
         }
+    }
+
+    /// Reads a page for a client. Each item is the point of an event, and the bound of a page that begins after it.
+    pub(super) fn page_of(
+        &self,
+        items: impl Iterator<Item = (Option<Point>, Option<Point>)>,
+        limit: usize,
+    ) -> Result<EventPage, Fatal> {
+        let (mut events, mut next, mut markdown_bytes) = (Vec::new(), None, 0);
+        for (count, (point, after)) in items.enumerate() {
+            if count == limit || markdown_bytes >= EventPage::MARKDOWN_BYTES {
+                return Ok(EventPage { events, next });
+            }
+            if let Some(point) = point
+                && let Some(event) = self.event(point)?
+            {
+                markdown_bytes += event.markdown_bytes();
+                events.push(event);
+            }
+            next = after;
+        }
+        Ok(EventPage { events, next: None })
     }
 
     /// Returns the first `limit` rows in the range, each with the point of its first event. A hidden row is `None`.

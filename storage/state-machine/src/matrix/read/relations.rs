@@ -83,16 +83,8 @@ impl RoomView<'_> {
         if backwards {
             points.reverse();
         }
-        let last = points.get(limit.saturating_sub(1)).filter(|_| points.len() > limit);
-        let next = last.map(|last| if backwards { *last } else { last.next() });
-        let events = points
-            .into_iter()
-            .take(limit)
-            .filter_map(|point| self.event(point).transpose());
-        Ok(EventPage {
-            events: events.collect::<Result<_, _>>()?,
-            next,
-        })
+        let after = |point: Point| if backwards { point } else { point.next() };
+        self.page_of(points.into_iter().map(|point| (Some(point), Some(after(point)))), limit)
     }
 
     /// Returns the points of the first `limit` events in the range that have this relation to the message.

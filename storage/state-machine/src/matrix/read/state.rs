@@ -68,7 +68,7 @@ impl RoomView<'_> {
         let (stays, mut hidden) = (Vec::from_iter(self.history.points(range.clone())), 0);
         for pair in stays.windows(2).rev() {
             let (start, gap, space) = (pair[0].start, pair[0].end..pair[1].start, limit - page.events.len());
-            if page.next != Some(gap.end) || space == 0 {
+            if page.next != Some(gap.end) || space == 0 || page.markdown_bytes() >= EventPage::MARKDOWN_BYTES {
                 break;
             }
             let [from, to] = [gap.start, gap.end].map(|point| at::StateLog { room: self.id, point });
@@ -77,7 +77,7 @@ impl RoomView<'_> {
             if hidden > HIDDEN_STATE_MAX {
                 break;
             }
-            let EventPage { mut events, next } = self.events(start..gap.end, true, space, is_wanted)?;
+            let EventPage { mut events, next } = self.page(start..gap.end, true, space, is_wanted)?;
             for (key, row) in changes {
                 let last = self.named_event(&row.name, range.end)?;
                 events.extend(last.filter(|event| event.id.point == key.point && is_wanted(event)));

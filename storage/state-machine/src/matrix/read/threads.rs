@@ -158,13 +158,6 @@ impl RoomView<'_> {
             ));
         }
         all.sort_by_key(|thread| Reverse(*thread));
-        let mut page = EventPage::default();
-        for &(last, root) in all.iter().take(limit) {
-            if let Some(root) = root {
-                page.events.extend(self.event(root)?);
-            }
-            page.next = last.filter(|_| all.len() > limit);
-        }
-        Ok(page)
+        self.page_of(all.into_iter().map(|(last, root)| (root, last)), limit)
     }
 }
