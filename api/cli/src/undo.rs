@@ -23,6 +23,7 @@ const EXAMPLES: &str = "Examples:
 const UNDO_VERSION: u32 = 6;
 /// How long a command waits to learn the version. After that it goes on without a warning.
 const VERSION_WAIT: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The nodes know the real limit.
 const TIME_MAX: Duration = Duration::from_hours(24 * 36_500);
@@ -164,8 +165,63 @@ impl Undelete {
             done => done?,
         }
         let name = name.unwrap_or(deleted);
+        let state = match wait_for_memberships(client, output).await {
+            Ok(()) => "is back",
+            // The undelete is committed, so the command must not fail.
+            Err(failure) => {
+                let why = failure.text();
+                output.warn("undo_running", &format!("memberships may still be missing: {why}"));
+                "is coming back"
+            }
+        };
         output.value(&json!({ "undeleted": name, "id": deletion.id }), || {
-            format!("{kind} {name} is back")
+            format!("{kind} {name} {state}")
         })
+    }
+}
+
+/// Many memberships take longer than the request waits.
+async fn wait_for_memberships(client: &Client, output: &Output) -> Result<(), Failure> {
+    if client.undo().await?.running {
+        output.note("waiting for the memberships; they also come back if you interrupt this");
+        while client.undo().await?.running {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicU32, Ordering};
+
+    use super::*;
+    use crate::terminal::output::Format;
+    use crate::testing;
+
+    #[tokio::test]
+    async fn undelete_waits_for_the_memberships() {
+        static POLLS: AtomicU32 = AtomicU32::new(0);
+        let url = testing::serve(|method, path, _| {
+            let mut hall = Deletion::default();
+            (hall.kind, hall.name) = ("room".to_owned(), "hall".to_owned());
+            Some(match method {
+                "POST" => (204, json!(null)),
+                _ if path.starts_with("/v1/undo") => {
+                    let running = POLLS.fetch_add(1, Ordering::Relaxed) < 2;
+                    (200, json!({"within_ms": 1, "within_ms_max": 1, "running": running}))
+                }
+                _ => (200, json!({"deletions": [hall]})),
+            })
+        })
+        .await;
+        let undelete = Undelete {
+            deleted: "hall".to_owned(),
+            name: None,
+            id: None,
+        };
+        let (client, output) = (testing::client(&url), Output::new(Format::Json));
+        undelete.run("room", &client, &output).await.unwrap();
+        assert_eq!(POLLS.load(Ordering::Relaxed), 3);
     }
 }

@@ -113,8 +113,11 @@ async fn wait_for_steps(call: &Call, deadline: Instant) {
 }
 
 async fn get(call: Call) -> Result<Response, Problem> {
-    let read = call.read(call.read_intent(&call.params()?)?, GetUndo).await?;
+    let intent = call.read_intent(&call.params()?)?;
+    let running = call.read(intent.clone(), IsUndoRunning).await?.answer;
+    let read = call.read(intent, GetUndo).await?;
     let mut shown = wire::Undo::default();
+    shown.running = running;
     (shown.within_ms, shown.within_ms_max) = (read.answer.within_ms(), read.answer.within_ms_max);
     Ok(reply::json(StatusCode::OK, &shown)?.with_position(read.position))
 }

@@ -62,6 +62,8 @@ pub struct Undo {
     pub within_ms: u64,
     /// The longest time that can be chosen: half of the nodes' `--erase-within`.
     pub within_ms_max: u64,
+    /// Whether memberships or Matrix events of any room or user are still being restored or removed.
+    pub running: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -51,10 +51,13 @@ export function Deleted(): VNode {
   );
 }
 
+const POLL_INTERVAL_MS = 500;
+
 function Entry({ of, onChange }: { of: Deletion; onChange: () => void }): VNode {
   const { deletion, kind, name, title, by, deleted_at, until } = of;
   const undelete = async (newName?: string) => {
     await chat.quorate.admin.undelete(deletion, { name: newName });
+    while ((await chat.quorate.admin.undo()).running) await new Promise((done) => setTimeout(done, POLL_INTERVAL_MS));
     return t.isBack(newName ?? name);
   };
   const askForName = (error: unknown) => {
