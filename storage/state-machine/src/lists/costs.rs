@@ -70,6 +70,8 @@ impl Command {
             | Command::EndSession(_)
             | Command::EndOneSession(_) => EVERYDAY,
             Command::SetPassword(_) | Command::ChangePassword(_) | Command::ChangePasswordKeepingDevices(_) => MEDIUM,
+            // It may read all sessions of the user, but an imported user seldom has one.
+            Command::MarkImported(_) => EVERYDAY,
             // Each reads all sessions of the user.
             Command::AddKey(_) | Command::RevokeKey(_) => MEDIUM,
             Command::AdvanceRedactions(_) | Command::PutAppService(_) | Command::PutBridge(_) => STEP,

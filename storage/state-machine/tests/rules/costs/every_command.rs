@@ -82,7 +82,7 @@ fn no_command_outgrows_its_cost() {
     check(if is_long { [70, 140] } else { [1, 6] }, more_chat, GROWING, &[]);
     if is_long {
         // Fewer than eight invitations are counted by reading them.
-        // The states before `RaiseVersion` refuse most of the extras.
+        // `RaiseVersion` starts at version 1, which refuses the extras. It reads none of them.
         check(
             [10, 20],
             more_extras,
