@@ -158,5 +158,5 @@ def routes_page(document: Json) -> Iterator[str]:
             yield "\n".join(f"- {fact}" for fact in facts(route, usual[route.kind], common))
     yield "## Requests that a node sends"
     for hook in document["webhooks"].values():
-        answers = (f"If the receiver answers with {status}: {description(answer)}" for status, answer in hook["post"]["responses"].items())
+        answers = (f"Response {status}: {description(answer)}" for status, answer in hook["post"]["responses"].items())
         yield sentences(f"{prose(hook['post']['summary'])}: {content_of(hook['post']['requestBody'])}", *answers)

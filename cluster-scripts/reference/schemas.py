@@ -111,7 +111,7 @@ def types_page(document: Json) -> Iterator[str]:
     yield "# All types"
     yield (
         "These are the bodies, answers and events of [the routes](api.md). A field with `?` after its name may be absent.\n"
-        "Integers stay below 2^53. `/openapi.json` has the exact schemas, including the regular expressions that are too long for this page."
+        "Integers stay below 2^53. `/openapi.json` has the exact schemas, including the long regular expressions."
     )
     for name, schema in sorted(document["components"]["schemas"].items()):
         yield f"## {name}"

@@ -20,9 +20,10 @@ const EXAMPLES: &str = "Examples:
   quorate notify settings --level all --quiet 22:00-07:00 --time-zone Europe/Berlin --as alice
   quorate notify remove pager --as alice
 
-You are notified of unread messages only while you have no live feed open, such as the web page or `quorate tail`.
-A device that was added with a session token is removed when that session ends.
-A device's URL must have a public address, or one that the nodes allow with --outgoing-allow.";
+You are notified of unread messages only while you have no live feed open, such as the web page or
+`quorate tail` without a room. A device that was added with a session token is removed when that
+session ends. A device's URL must have a public address, or one that the nodes allow with
+--outgoing-allow.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]

@@ -16,7 +16,7 @@ const EXAMPLES: &str = "Examples:
   quorate unread lobby 17           # mark the room as unread from message 17 on
   quorate receipts lobby            # show how far each member has read
 
-Sending a message also marks the room as read up to that message.";
+Sending an ordinary message outside a thread also marks the room as read up to that message.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

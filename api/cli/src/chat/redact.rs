@@ -9,8 +9,9 @@ use crate::terminal::output::Output;
 const EXAMPLES: &str = "Example:
   quorate redact lobby 17 --as alice
 
-Removes the message's text and all its earlier versions. The history still shows that the message existed and who sent
-it. The sender, the room's owners and moderators, and admins may redact a message.";
+Removes the message's text and all its earlier versions. The history still shows that the message
+existed and who sent it. The sender, the room's owners and moderators, and admins may redact a
+message. In a direct room, members can redact only their own messages.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

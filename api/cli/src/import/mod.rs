@@ -54,9 +54,9 @@ nick are encoded as %XX. Missing users are created, and so is the room (as a pub
 lines are not imported, but they count when lines are numbered. A file with no recognisable IRC line
 is refused. With --raw, any text file is accepted, and blank lines are imported too.
 
-Times are read as UTC. The date comes from the log itself, from --date, or from the file name. The
-log is read with a 24-hour clock if any hour in it is 00 or above 12, and otherwise with a 12-hour
-clock. In a 24-hour log, a new day begins when a line's time is over 2 hours earlier than the
+Times are read as UTC. The date comes from the log itself, from --date, or from the file name. If
+any hour in a log is 00 or above 12, the log has a 24-hour clock. Otherwise a 12-hour clock is
+assumed. In a 24-hour log, a new day begins when a line's time is over 2 hours earlier than the
 previous line's. A smaller jump backwards counts as a clock adjustment on the same day. In a 12-hour
 log, every jump backwards means that noon or midnight has passed.
 

@@ -33,7 +33,10 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Users")
         .add(
             Operation::new(wire::CREATE_INVITE_LINK, "Make an invite link")
-                .description("For admins, and for users whom `/v1/policy/invites` allows to invite. The token is shown only once.")
+                .description(
+                    "For admins, and for users whom `/v1/policy/invites` allows to invite. The link's token is \
+                     shown only once.",
+                )
                 .without_idempotency_key()
                 .errors(&CREATION_ERRORS)
                 .responds(201),
@@ -50,8 +53,11 @@ pub(super) fn routes(table: Table) -> Table {
             mail,
         )
         .add(
-            Operation::new(wire::LIST_INVITE_LINKS, "List the caller's invite links that still work")
-                .description("Newest first. Admins get everybody's."),
+            Operation::new(
+                wire::LIST_INVITE_LINKS,
+                "List the caller's invite links that still work",
+            )
+            .description("Newest first. Admins get everybody's."),
             list,
         )
         .add(
@@ -68,12 +74,15 @@ pub(super) fn routes(table: Table) -> Table {
             waiting,
         )
         .add(
-            Operation::ephemeral(wire::PREVIEW_INVITE_LINK, "Show the role and rooms that an invite link offers")
-                .description(
-                    "Needs no sign-in, and does not count as a use of the link. A link that does not work gets 404.",
-                )
-                .rate(RatePolicy::SignIn)
-                .errors(&[Code::NotFound]),
+            Operation::ephemeral(
+                wire::PREVIEW_INVITE_LINK,
+                "Show the role and rooms that an invite link offers",
+            )
+            .description(
+                "Needs no sign-in, and does not count as a use of the link. A link that does not work gets 404.",
+            )
+            .rate(RatePolicy::SignIn)
+            .errors(&[Code::NotFound]),
             preview,
         )
         .add(
@@ -95,15 +104,21 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .section("Policy")
         .add(
-            Operation::new(wire::GET_INVITE_POLICY, "Show who may invite people, and which rooms new users join")
-                .description("For admins and root."),
+            Operation::new(
+                wire::GET_INVITE_POLICY,
+                "Show who may invite people, and which rooms new users join",
+            )
+            .description("For admins and root."),
             get_policy,
         )
         .add(
-            Operation::new(wire::SET_INVITE_POLICY, "Set who may invite people, and which rooms new users join")
-                .description("For admins and root.")
-                .body_schema::<NewInvitePolicy>()
-                .errors(&[Code::NotFound, Code::Conflict]),
+            Operation::new(
+                wire::SET_INVITE_POLICY,
+                "Set who may invite people, and which rooms new users join",
+            )
+            .description("For admins and root.")
+            .body_schema::<NewInvitePolicy>()
+            .errors(&[Code::NotFound, Code::Conflict]),
             set_policy,
         )
 }

@@ -52,7 +52,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::CHANGE_PASSWORD, "Change the caller's password")
-                .description("Ends the caller's other sessions, and revokes the caller's API keys. A wrong old password gets 403.")
+                .description(
+                    "Ends the caller's other sessions, and revokes the caller's API keys. If the old password is \
+                     wrong, the response is 403.",
+                )
                 .without_idempotency_key()
                 .errors(&[Code::Conflict, Code::Invalid]),
             change,

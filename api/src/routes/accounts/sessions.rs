@@ -37,8 +37,8 @@ pub(super) fn routes(table: Table) -> Table {
                     "Takes a password, a JWT from a configured issuer, or the ticket from a sign-in with OpenID \
                      Connect. A user who has a second factor must send `code` with the password. If `code` is \
                      missing, the response is 401 and its `cause` is `second_factor`. The returned token \
-                     identifies the caller on every node until the session ends, and is shown only once. Sending \
-                     a JWT together with a session token extends that session.",
+                     identifies the caller on every node until the session ends, and is shown only once. To \
+                     extend a session that began with a JWT, send a new JWT together with the session's token.",
                 )
                 .without_idempotency_key()
                 .errors(&[Code::AlreadyExists, Code::Conflict])

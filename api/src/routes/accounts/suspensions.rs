@@ -22,8 +22,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::SUSPEND_USER, "Suspend a user")
                 .description(
-                    "For admins. Nothing can be done as this user until the suspension ends. The user's locks are \
-                     released.",
+                    "For admins. Until the suspension ends, the user can only sign out. The user's locks are released.",
                 )
                 .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid]),
             put,

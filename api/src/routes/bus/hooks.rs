@@ -50,8 +50,9 @@ pub(super) fn routes(table: Table) -> Table {
                 "Create or update a hook that posts changes to a URL",
             ))
             .description(
-                "For admins and services, and for a room's owner if `room` is set. Updating a hook keeps its \
-                     secret, and resumes it if it is paused.",
+                "For admins and services, and for a room's owner if `room` is set. Updating a paused hook \
+                 resumes it. An update keeps the secret, unless an admin or a service takes over an ordinary \
+                 user's hook.",
             )
             .volatile_entity()
             .errors(&[Code::Conflict]),

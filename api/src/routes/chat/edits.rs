@@ -40,7 +40,8 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::new(wire::REDACT_MESSAGE, "Redact a message")
                 .description(
                     "Removes the message's content and earlier texts, but keeps its sequence number. Allowed for \
-                     the sender, the room's owners and moderators, root and admins.",
+                     the sender, the room's owners and moderators, root and admins. In a direct room, members can \
+                     redact only their own messages.",
                 )
                 .also_in_transactions(),
             redact,

@@ -53,8 +53,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::BAN, "Ban a user from a room")
                 .description(
-                    "Owners and moderators may ban non-members and ordinary members. A banned user can neither read \
-                     nor write in the room, even if it is public.",
+                    "Owners and moderators may ban non-members and ordinary members. A banned user can neither \
+                     read nor write in the room, even if it is public. A ban does not stop an admin.",
                 ).optional_body()
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),

@@ -23,9 +23,9 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::PUT_RECEIPT, "Set how far the caller has read a room")
                 .description(
-                    "`read` and `delivered` are message numbers, and never decrease. Sending a message also \
-                     advances them. The response may take up to a second, because the receipts of several users \
-                     are written together.",
+                    "`read` and `delivered` are message numbers, and never decrease. Sending an ordinary message \
+                     outside a thread also advances both. The response may take up to a second, because the \
+                     receipts of several users are written together.",
                 )
                 .errors(&[Code::Invalid]),
             put_one,

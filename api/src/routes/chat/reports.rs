@@ -47,15 +47,17 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::LIST_ROOM_REPORTS, "List a room's reports")
                 .description(
-                    "For owners and moderators. The list does not say who made a report. Reports about the \
-                     caller's own messages are left out.",
+                    "For the room's owners and moderators, and for admins. The list does not say who made a \
+                     report. Reports about the caller's own messages are left out.",
                 )
                 .list(),
             room_reports,
         )
         .add(
             Operation::new(wire::DISMISS_REPORT, "Hide a report from the room's moderators")
-                .description("For owners and moderators. The report stays open for the admins.")
+                .description(
+                    "For the room's owners and moderators, and for admins. The report stays open for the admins.",
+                )
                 .segment::<wire::schema::Rev>("report", "The number of the report.")
                 .errors(&[Code::Conflict]),
             dismiss_report,

@@ -25,8 +25,8 @@ pub(super) fn routes(table: Table) -> Table {
             .description(
                 "Server-Sent Events. With `after`, the stream starts with the messages after that seq. With \
                  `Last-Event-ID`, it resumes after that event, on any node. With neither, it delivers only \
-                 new events. With `after` or `Last-Event-ID`, the stream can by default be opened even while \
-                 the cluster has no leader.",
+                 new events. With `after` or `Last-Event-ID`, the stream also opens while the cluster has no \
+                 leader, unless the policy has `require_leader`.",
             )
             .query(&[super::messages::AFTER])
             .header(LAST_EVENT_ID)

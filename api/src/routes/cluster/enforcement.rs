@@ -30,7 +30,7 @@ pub(super) fn routes(table: Table) -> Table {
                 wire::SET_AUTH_RULE,
                 "Allow or forbid nodes that run without `--auth on`",
             )
-            .description("For admins and root. Such a node lets anybody act as root, the administrator.")
+            .description("For admins and root. A node without `--auth on` lets anybody act as root, the administrator.")
             .unconditional()
             .class(Class::Admin)
             .errors(&[Code::Forbidden, Code::Conflict]),

@@ -20,8 +20,8 @@ waits, even across leader changes, and gives up after --timeout without progress
 interrupted or times out, it exits with 3 and the cluster continues the change. Repeat the command
 to resume waiting.
 
-For a read replica, which serves requests but never votes, give --replica to both `serve` and `node
-add`.
+A read replica serves requests but never votes. To add one, give the option --replica to both
+`serve` and `node add`.
 
 To start the change and check on it later:
   quorate node add 4 --client-url http://127.0.0.1:7104 --peer-addr 127.0.0.1:7204 --no-wait
