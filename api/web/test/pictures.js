@@ -1,4 +1,5 @@
 // Draws the pictures of the page in docs/pictures: QUORATE_BIN=… node test/pictures.js
+// Use the optimised build, and the fonts Inter, Noto Sans CJK and Noto Color Emoji.
 
 import { openPage, startBrowser, until } from "./browser.js";
 import { Chat, startCluster } from "./client.js";
@@ -39,7 +40,7 @@ async function shoot(page, name) {
 }
 
 try {
-  const ada = await newUser("ada", "Ada Lovelace");
+  const ada = await newUser("ada", "Ada");
   const bo = await newUser("bo", "Bo Zhang");
   const mei = await newUser("mei", "林小梅");
   await cluster.root.patch("/v1/users/{user}", { path: { user: "ada" }, body: { role: "admin" } });
@@ -70,7 +71,11 @@ try {
     ada,
     "launch",
     { text: "Good morning! Everything is set for **today**.", attributes: { format: "markdown" } },
-    "The checklist: https://example.org/launch",
+    {
+      text: "1. Take a backup\n2. Upgrade the nodes\n3. Check them with `quorate doctor`",
+      attributes: { format: "markdown" },
+    },
+    "The whole checklist: https://example.org/launch",
   );
   const [question] = await say(bo, "launch", "I pulled the plug on node 2 during the rehearsal. Did anybody notice?");
   await say(mei, "launch", "Not a single message was late.", "When do we switch it on for everybody?");
@@ -88,7 +93,7 @@ try {
   }
   (await bo.open("launch")).markRead();
 
-  const light = await signIn("ada", { viewport: { width: 1280, height: 760 } });
+  const light = await signIn("ada", { viewport: { width: 1280, height: 656 }, deviceScaleFactor: 1.5 });
   await light.getByRole("link", { name: /Launch/ }).click();
   await light.getByRole("link", { name: "2 replies" }).click();
   await light.getByText("So did my phone.").waitFor();
