@@ -29,6 +29,14 @@ const EXAMPLES: &str = "\
 Examples:
   quorate init --domain chat.example.com
   quorate status
+  quorate status --endpoints http://10.0.0.1:7101,http://10.0.0.2:7101
+  quorate status --endpoints https://10.0.0.1:7101 --ca-file certs/ca.crt
+  quorate lock run nightly -- ./backup --all
+  quorate changes --events message
+  quorate import irc 2004-11-15.log --room ubuntu
+  quorate export ubuntu > ubuntu.jsonl
+  quorate node token create
+  quorate bench send --clients 64
   quorate user create alice --display-name 'Alice L.' --password-stdin <alice.txt
   export QUORATE_TOKEN=$(quorate login alice)
   quorate room create lobby --title 'The lobby'
@@ -36,14 +44,6 @@ Examples:
   quorate edit lobby 1 'hello, all'
   quorate history lobby --limit 20
   quorate tail lobby --last 5
-  quorate lock run nightly -- ./backup --all
-  quorate changes --events message
-  quorate import irc 2004-11-15.log --room ubuntu
-  quorate export ubuntu > ubuntu.jsonl
-  quorate node add 4 --client-url http://127.0.0.1:7104 --peer-addr 127.0.0.1:7204
-  quorate bench send --clients 64
-  quorate status --endpoints http://10.0.0.1:7101,http://10.0.0.2:7101
-  quorate status --endpoints https://10.0.0.1:7101 --ca-file certs/ca.crt
 
 Any node can serve any command. With several endpoints, a command switches to another node when one fails.
 

@@ -10,9 +10,9 @@ use crate::terminal::output::{Output, escape_text};
 
 const EXAMPLES: &str = "Examples:
   quorate inbox --as alice
-  quorate inbox --limit 5 --output json
-  quorate inbox --attribute status:open
-  quorate tail                     # follow new messages in all of these rooms
+  quorate inbox --limit 5 --output json --as alice
+  quorate inbox --attribute status:open --as alice
+  quorate tail --as alice          # follow new messages in all of these rooms
 
 The column IN THREADS counts the unread replies in the threads that you follow. In that column, the
 number after @ counts your unread mentions.";

@@ -9,7 +9,7 @@ use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
 
 const EXAMPLES: &str = "Examples:
-  quorate later send lobby 'Good morning' --at 2030-01-31T09:00:00+01:00 --name greeting --as ada
+  quorate later send lobby 'Good morning' --at $(date -Iseconds -d 'tomorrow 9:00') --name greeting --as ada
   quorate later list --as ada
   quorate later cancel greeting --as ada";
 
@@ -20,7 +20,7 @@ pub enum Later {
     Send {
         room: String,
         text: String,
-        /// When to send it (RFC 3339), at most 366 days ahead
+        /// When to send it (RFC 3339, such as 2027-01-31T09:00:00+01:00), at most 366 days ahead
         #[arg(long, value_name = "TIME")]
         at: String,
         /// Name of the message; it replaces a scheduled one with this name [default: a new name]

@@ -12,7 +12,7 @@ use crate::terminal::output::{Output, escape_text};
 
 const EXAMPLES: &str = "Examples:
   quorate moderate invite ops carol --as alice        # allow carol to join the room
-  quorate moderate ban lobby mallory --reason 'spam' --until 2027-01-31T12:00:00Z
+  quorate moderate ban lobby mallory --reason 'spam' --until 2040-01-31T12:00:00Z
   quorate moderate redact-all lobby mallory           # redact all of mallory's messages in lobby
   quorate moderate report lobby 17 'this is spam' --as bob
   quorate moderate reports                            # list open reports (admins only)

@@ -9,12 +9,12 @@ use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
 
 const EXAMPLES: &str = "Examples:
-  quorate inbox --as alice          # show alice's unread counts
-  quorate read lobby --as alice     # mark all messages as read
-  quorate read lobby 17 --as alice  # mark messages up to 17 as read
-  quorate read lobby --thread 17    # mark the replies in the thread of message 17 as read
-  quorate unread lobby 17           # mark the room as unread from message 17 on
-  quorate receipts lobby            # show how far each member has read
+  quorate inbox --as alice                    # show alice's unread counts
+  quorate read lobby --as alice               # mark all messages as read
+  quorate read lobby 17 --as alice            # mark messages up to 17 as read
+  quorate read lobby --thread 17 --as alice   # mark the replies in the thread of message 17 as read
+  quorate unread lobby 17 --as alice          # mark the room as unread from message 17 on
+  quorate receipts lobby                      # show how far each member has read
 
 Sending an ordinary message outside a thread also marks the room as read up to that message.";
 
