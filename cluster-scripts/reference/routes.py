@@ -90,6 +90,9 @@ def facts(route: Route, usual: Usual, common: Json) -> Iterator[str]:
         yield f"{status}: {sentences(content_of(answer), meaning, headers and f'Headers: {headers}') or 'No body.'}"
         for side, schema in answer.get("x-quorate-frames", {}).items():
             yield f"Frames ({side}): {type_of(schema, TYPES)}."
+    takes_key = any(parameter["name"] == "Idempotency-Key" for parameter in route.parameters.values())
+    if takes_key and not any("idempotency_mismatch" in error for error in route.errors):
+        yield "Accepts `Idempotency-Key`, but stores no result for it."
     taken = {key for key in route.parameters if key in common and common[key]["in"] != "path"}
     for label, keys in [("Also takes", taken - usual.parameters), ("Does not take", usual.parameters - taken)]:
         if keys:

@@ -509,13 +509,14 @@ impl Operation {
     }
 
     /// Declares that the operation checks no conditions, and ignores an idempotency key because a repeat is harmless.
+    /// The header stays listed, because generated clients have an argument for it.
     pub(crate) fn unconditional(mut self) -> Self {
         let conditions = [header::IF_MATCH, header::IF_NONE_MATCH, IF_LOCK];
         self.headers.retain(|name| !conditions.contains(name));
-        let of_the_log = [Code::PreconditionFailed, Code::LockLost];
+        let of_the_log = [Code::IdempotencyMismatch, Code::PreconditionFailed, Code::LockLost];
         self.errors
             .retain(|kind| !of_the_log.iter().any(|code| *kind == Kind::Refused(*code)));
-        self.without_idempotency_key()
+        self
     }
 
     /// Declares that the command takes no idempotency key, so its result is never replayed.

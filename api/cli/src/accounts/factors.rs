@@ -12,7 +12,7 @@ const EXAMPLES: &str = "Examples:
   quorate factor add-totp
   quorate factor show
   quorate session confirm --code 123456 && quorate factor remove-totp
-  quorate factor reset alice --token \"$ROOT_TOKEN\"      # alice has lost her phone and her recovery codes
+  quorate factor reset alice --token \"$ROOT_TOKEN\"      # alice has lost the phone and the recovery codes
 
 Once you have a second factor, run `quorate session confirm` before you add or remove one. Add
 passkeys on the chat page.";

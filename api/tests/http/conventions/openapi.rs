@@ -247,13 +247,3 @@ async fn the_page_shows_everything_and_fetches_nothing() {
         assert!(!html.contains(word), "{word}");
     }
 }
-
-#[tokio::test]
-async fn only_routes_that_use_an_idempotency_key_list_it() {
-    for (method, path, operation) in operations(contract::document().await) {
-        let is_listed = operation["parameters"].to_string().contains("Idempotency-Key");
-        let is_stored = operation["responses"].to_string().contains("idempotency_mismatch");
-        let names_the_taker = path == "/v1/consumers/{group}/next";
-        assert_eq!(is_listed, is_stored || names_the_taker, "{method} {path}");
-    }
-}
