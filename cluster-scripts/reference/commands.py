@@ -79,13 +79,17 @@ def describe(command: str, helps: dict[str, Help]) -> Iterator[str]:
         yield from describe(child, helps)
 
 
-def commands_page(binary: str) -> Iterator[str]:
+def read_helps(binary: str) -> dict[str, Help]:
     helps: dict[str, Help] = {}
     level = ["quorate"]
     with ThreadPoolExecutor() as pool:
         while level:
             helps |= {its.command: its for its in pool.map(partial(Help, binary), level)}
             level = [child for command in level for child in helps[command].children()]
+    return helps
+
+
+def commands_page(helps: dict[str, Help]) -> Iterator[str]:
     yield "# All commands"
     yield f"This page shows the `--help` of every command. The settings of a node are under {link('quorate serve')}."
     yield from describe("quorate", helps)

@@ -11,7 +11,8 @@ from contextlib import closing, suppress
 from http.client import HTTPConnection
 from pathlib import Path
 
-from commands import commands_page
+from commands import commands_page, read_helps
+from printed import wrong_commands
 from routes import routes_page
 from schemas import Json, types_page
 
@@ -51,17 +52,20 @@ def render(blocks: Iterable[str]) -> bytes:
 def main() -> None:
     binary, folder, *flags = sys.argv[1:]
     document = read_openapi(binary)
+    helps = read_helps(binary)
     pages = {
         Path(folder, "api.md"): render(routes_page(document)),
         Path(folder, "types.md"): render(types_page(document)),
-        Path(folder, "commands.md"): render(commands_page(binary)),
+        Path(folder, "commands.md"): render(commands_page(helps)),
     }
     stale = [page for page, text in pages.items() if not page.exists() or page.read_bytes() != text]
     if stale and "--update" not in flags:
         sys.exit(f"check-reference: docs/reference is stale ({', '.join(page.name for page in stale)}): run `{UPDATE}`")
     for page in stale:
         page.write_bytes(pages[page])
-    print("docs/reference matches the program")
+    if faults := list(wrong_commands(Path(__file__).parents[2], helps)):
+        sys.exit("\n".join([*faults, f"check-reference: faults of printed commands: {len(faults)}"]))
+    print("docs/reference and the printed commands match the program")
 
 
 if __name__ == "__main__":
