@@ -81,7 +81,7 @@ struct RunArgs {
     /// Number of clients in each of the workloads append, sends and batches; the other workloads have a fixed number
     #[arg(long, default_value_t = CLIENTS, value_parser = clap::value_parser!(u64).range(1..))]
     clients: u64,
-    /// Lengthen each pause of the clients by this time, so that the run needs less CPU time
+    /// Lengthen each pause of the clients by at least this time, so that the run needs less CPU time
     #[arg(long, value_name = "MILLISECONDS")]
     pause_ms: Option<u64>,
     /// Maximum number of faults that are active at the same time. The run alternates between periods with overlapping

@@ -21,6 +21,8 @@ const CLIENTS: u64 = 3;
 /// The maximum pause between uploads. It limits a ten-minute run to a few thousand files, because each new node must
 /// copy them all.
 const THINK: Duration = Duration::from_millis(500);
+/// For the same reason, the run's own pause counts this many times in that maximum.
+const PAUSE_FACTOR: u32 = 20;
 const SMALL_BYTES_MAX: usize = 8 << 10;
 /// The maximum size of a large file, which nodes copy in several steps. One file in `LARGE_ONE_IN` is large.
 const LARGE_BYTES_MAX: usize = 1 << 20;
@@ -117,7 +119,8 @@ impl Files {
             for file in new.into_iter().chain(old) {
                 read(&mut client, &file).await?;
             }
-            client.pause(THINK).await;
+            let up_to = THINK + client.stage.pause * PAUSE_FACTOR;
+            client.pause(up_to).await;
         }
         Ok(())
     }
