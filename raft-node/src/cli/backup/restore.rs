@@ -122,9 +122,10 @@ impl Restore {
 /// Returns the instructions for starting a new cluster from the data directory `dir`.
 pub(in crate::cli) fn next_steps(dir: &str) -> String {
     format!(
-        "Now start this node with --data-dir {dir}, and the others the same way with empty data directories.\nThey get \
-         the data from this one. Name only machines that you have now in --initial-cluster, and add more later.\n\
-         Or, without a configuration file, run `quorate init` here and `quorate join` on the others."
+        "Now start the new cluster. The other nodes begin with empty data directories, and get the data from this one.\n\
+         - If the cluster was made with `quorate init`, follow step 3 of `quorate backup restore --help`.\n\
+         - Otherwise start this node with --data-dir {dir}, and then the others.\n  \
+         Name only machines that you have now in --initial-cluster, and add more later."
     )
 }
 
