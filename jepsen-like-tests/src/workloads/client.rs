@@ -83,6 +83,8 @@ pub(super) struct Client {
     pub(super) name: String,
     /// Whether the client's session may end. Otherwise a 401 violates the API.
     pub(super) may_be_signed_out: bool,
+    /// Whether the client prefers the nodes that no fault has reserved.
+    pub(super) avoids_faults: bool,
     asked: u64,
     /// The nodes that recently failed a request, with the time until which each is avoided.
     avoided: BTreeMap<u64, Instant>,
@@ -102,6 +104,7 @@ impl Client {
             rng,
             name: format!("{kind}{number}"),
             may_be_signed_out: false,
+            avoids_faults: false,
             asked: 0,
             avoided: BTreeMap::new(),
         }
@@ -116,6 +119,12 @@ impl Client {
         let now = Instant::now();
         self.avoided.retain(|_, until| *until > now);
         let mut nodes = self.stage.cluster.ids();
+        if self.avoids_faults {
+            let healthy = self.stage.cluster.active_faults.unclaimed(nodes.clone());
+            if !healthy.is_empty() {
+                nodes = healthy;
+            }
+        }
         let any_serves = nodes.iter().any(|node| !self.avoided.contains_key(node));
         if any_serves && !self.rng.random_ratio(1, ANY_NODE_ONE_IN) {
             nodes.retain(|node| !self.avoided.contains_key(node));

@@ -68,7 +68,9 @@ impl<W: RoomWriter> Workload for SharedRooms<W> {
 
     fn clients(&self, stage: &Arc<RunContext>) -> Vec<BoxFuture<'static, Result<()>>> {
         let client = |number| {
-            let client = Client::new(stage, self.name(), number);
+            let mut client = Client::new(stage, self.name(), number);
+            // If all writers waited at a broken node, the whole cluster would seem to take no writes.
+            client.avoids_faults = number == 1 && self.writes.read_one_in() == 0;
             work(client, self.writes.clone(), self.rooms.clone()).boxed()
         };
         (0..stage.clients).map(client).collect()
