@@ -120,6 +120,9 @@ function* steps(ann, ben, killer) {
       await ben.page.reload();
       await ben.message("Ann, again").waitFor();
       await send(ann, ben, "Still there?");
+      // Element saves its sync only every five minutes. So it has taken the room for a foreign one, and polls /events
+      // beside /sync. That route carries no keys, so a message could overtake its key. End that, as a join would.
+      await ben.page.evaluate(() => window.mxMatrixClientPeg.get().stopPeeking());
     },
   ];
   yield [
