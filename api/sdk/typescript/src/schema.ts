@@ -10,7 +10,7 @@ export interface paths {
         };
         /**
          * Start a backup
-         * @description The responding node holds a copy of its current state and serves it in pieces. It releases the copy after ten minutes without a request for a piece, after one day, when its disk fills up, or when it restarts. In that case, start again. A node holds at most two backups at a time.
+         * @description The responding node holds a copy of its current state and serves it in pieces. The node keeps the copy for at most a day, and at most ten minutes after your last request. A full disk or a restart also discards the copy. If the copy is gone, start a new backup. A node holds at most two backups at a time.
          */
         get: operations["beginBackup"];
         put?: never;
@@ -70,7 +70,7 @@ export interface paths {
         };
         /**
          * Show the STUN and TURN servers
-         * @description For those in the room's call. The credentials can open a relay for 10 minutes.
+         * @description For participants of the room's call. The TURN credentials are valid for 10 minutes.
          */
         get: operations["getIceServers"];
         put?: never;
@@ -90,7 +90,7 @@ export interface paths {
         };
         /**
          * Read the store's changes, in order
-         * @description For admins and services. Repeat with the returned `position`, immediately if `more` is true.
+         * @description For admins and services. To continue, repeat the request with the returned `position`. If `more` is true, further changes are already waiting.
          */
         get: operations["listChanges"];
         put?: never;
@@ -167,13 +167,13 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Show whether all nodes must run with accounts on
+         * Show whether all nodes must require authentication
          * @description For admins and root.
          */
         get: operations["getAuthRule"];
         /**
          * Allow or forbid nodes that run without `--auth on`
-         * @description For admins and root. A node without accounts treats everybody as root.
+         * @description For admins and root. A node without `--auth on` lets anybody act as root, the administrator.
          */
         put: operations["setAuthRule"];
         post?: never;
@@ -197,7 +197,7 @@ export interface paths {
         get: operations["getBackups"];
         /**
          * Make the cluster back itself up
-         * @description For root. Every voter that answers must be able to reach the directory or bucket in `place`, and have the same `--backup-key-file`.
+         * @description For root. Every running voting node must be able to reach the directory or bucket in `place`. These nodes must all have the same key in `--backup-key-file`.
          */
         put: operations["scheduleBackups"];
         post?: never;
@@ -220,7 +220,7 @@ export interface paths {
         };
         /**
          * List the problems of the cluster
-         * @description The node runs the checks of `quorate doctor` on all nodes. The texts are English.
+         * @description The node runs the checks of `quorate doctor` on all nodes. The findings are in English.
          */
         get: operations["examineCluster"];
         put?: never;
@@ -239,7 +239,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Show how far each node has erased its disk
+         * Show each node's progress in erasing deleted data
          * @description For admins and root.
          */
         get: operations["getDiskErasure"];
@@ -269,7 +269,7 @@ export interface paths {
         get: operations["getFileStore"];
         /**
          * Choose where files are kept
-         * @description For root. Every node that answers must be able to use the bucket. The files then move in the background, and `getFileStore` shows the progress.
+         * @description For root. If you choose an S3 bucket, every running node must be able to use it. The files then move in the background, and `getFileStore` shows the progress.
          */
         put: operations["setFileStore"];
         post?: never;
@@ -326,7 +326,7 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Start making a read replica a voter
+         * Start promoting a read replica to a voting member
          * @description Refused unless the replica is up to date, has all uploaded files and has a short round-trip time to the leader.
          */
         post: operations["promoteReplica"];
@@ -346,8 +346,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Start replacing a node's state
-         * @description The node stops serving its own data (quarantine), and gets a copy from the leader or from the node in `from`.
+         * Start replacing a node's data with a healthy copy
+         * @description The node stops serving its own data, and gets a copy from the leader or from the node in `from`.
          */
         post: operations["refillNode"];
         delete?: never;
@@ -387,7 +387,7 @@ export interface paths {
         put?: never;
         /**
          * Start adding or replacing a read replica
-         * @description A read replica serves every request, but never votes. `replaces` names another replica.
+         * @description A read replica serves clients like any other node, but never votes. To replace an existing replica, give its id in `replaces`.
          */
         post: operations["addReplica"];
         delete?: never;
@@ -406,8 +406,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Skip a command that cannot be applied
-         * @description For root. If the command may have been acknowledged to a client, the cluster does not skip it by itself, but waits for this request.
+         * Skip a write in the Raft log that the nodes cannot apply
+         * @description For root. The cluster usually skips a failing write by itself. It waits for this request only if a client may have been told that the write succeeded.
          */
         post: operations["skipCommand"];
         delete?: never;
@@ -444,7 +444,7 @@ export interface paths {
         put?: never;
         /**
          * Transfer leadership
-         * @description Makes `to` the leader, by default the most up-to-date voter. Responds once that node leads.
+         * @description The node in `to` becomes the leader. Without `to`, the most up-to-date voting node is chosen. Responds once that node leads.
          */
         post: operations["transferLeadership"];
         delete?: never;
@@ -462,7 +462,7 @@ export interface paths {
         };
         /**
          * Compare the states of all nodes
-         * @description Each node hashes its whole state at the same log entry. Allow a long enough time-out.
+         * @description Each node hashes its whole state at the same log entry. Hashing a large state can take longer than the default time-out.
          */
         get: operations["verifyCluster"];
         put?: never;
@@ -501,7 +501,7 @@ export interface paths {
         get: operations["getGroup"];
         /**
          * Create a group, or replace its settings
-         * @description For admins and services, and for a bot whose user name is the group's name. `position` moves an existing group and drops its pending deliveries.
+         * @description For admins and services, and for a bot whose user name is the group's name. If you give `position`, an existing group continues from there and drops its unacknowledged deliveries.
          */
         put: operations["putGroup"];
         post?: never;
@@ -600,7 +600,7 @@ export interface paths {
         put?: never;
         /**
          * Return deliveries for a retry
-         * @description Safe to repeat. Later deliveries from the same rooms are returned too.
+         * @description Safe to repeat. To keep each room's order, the deliveries that followed in the same room are retried too.
          */
         post: operations["nack"];
         delete?: never;
@@ -620,7 +620,7 @@ export interface paths {
         put?: never;
         /**
          * Take the next changes of a group
-         * @description A retry with the same `Idempotency-Key` gets the same deliveries while they are in flight.
+         * @description A retry with the same `Idempotency-Key` gets the same deliveries, as long as they still wait for an acknowledgement.
          */
         post: operations["nextDeliveries"];
         delete?: never;
@@ -636,7 +636,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the deleted rooms and users that can come back */
+        /** List the deleted rooms and users that can still be restored */
         get: operations["listDeletions"];
         put?: never;
         post?: never;
@@ -730,7 +730,7 @@ export interface paths {
         };
         /**
          * Follow an election
-         * @description Server-Sent Events. Sends the current state at once, and again after each change. Intermediate states may be skipped. A comment every 10 s confirms that the last event is still current.
+         * @description Server-Sent Events. Sends the current state at once, and again after each change. Intermediate states may be skipped. While nothing changes, the stream sends an SSE comment line every 10 s.
          */
         get: operations["streamElection"];
         put?: never;
@@ -748,7 +748,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the running and the finished erasures of users */
+        /** List the users whose data is being erased or has been erased */
         get: operations["listErasures"];
         put?: never;
         post?: never;
@@ -787,14 +787,14 @@ export interface paths {
         };
         /**
          * Download a file, a range of it, or a scaled-down picture
-         * @description Allowed for the uploader, readers of a message with this file, and anyone if it is an avatar.
+         * @description Allowed for the uploader, admins, and readers of a message with this file. Whoever may see a user can also download that user's avatar.
          */
         get: operations["getFile"];
         put?: never;
         post?: never;
         /**
          * Delete a file
-         * @description For its uploader and for admins. The messages that name the file show it as `removed`.
+         * @description For its uploader and for admins. Messages to which the file is attached show it as `removed`.
          */
         delete: operations["deleteFile"];
         options?: never;
@@ -850,7 +850,7 @@ export interface paths {
         get: operations["getHook"];
         /**
          * Create or update a hook that posts changes to a URL
-         * @description For admins and services, and for a room's owner if `room` is set. Updating a hook keeps its secret, and resumes it if it is paused.
+         * @description For admins and services, and for a room's owner if `room` is set. Updating a paused hook resumes it. An update keeps the secret, unless an admin or a service takes over an ordinary user's hook.
          */
         put: operations["putHook"];
         post?: never;
@@ -906,14 +906,14 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * List the caller's open invite links
+         * List the caller's invite links that still work
          * @description Newest first. Admins get everybody's.
          */
         get: operations["listInviteLinks"];
         put?: never;
         /**
          * Make an invite link
-         * @description For admins, and for users whom the policy allows. The token is shown only once.
+         * @description For admins, and for users whom `/v1/policy/invites` allows to invite. The link's token is shown only once.
          */
         post: operations["createInviteLink"];
         delete?: never;
@@ -933,7 +933,7 @@ export interface paths {
         put?: never;
         /**
          * Join the rooms of an invite link
-         * @description The caller's role does not change. The request counts towards the link's `uses_max` only if the caller joins a room.
+         * @description The caller's role does not change. The request counts as a use of the link only if it adds the caller to a room.
          */
         post: operations["acceptInviteLink"];
         delete?: never;
@@ -953,7 +953,7 @@ export interface paths {
         put?: never;
         /**
          * Send an invite link by e-mail
-         * @description Admins get `already_exists` if the address belongs to an account that the invited person cannot take over. Other callers are not told.
+         * @description Admins get `already_exists` if the person already has an account, for example one with this confirmed address. Other callers do not learn whether the address has an account.
          */
         post: operations["mailInviteLink"];
         delete?: never;
@@ -972,7 +972,7 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Show what an invite link gives
+         * Show the role and rooms that an invite link offers
          * @description Needs no sign-in, and does not count as a use of the link. A link that does not work gets 404.
          */
         post: operations["previewInviteLink"];
@@ -1070,11 +1070,11 @@ export interface paths {
         get: operations["getLock"];
         /**
          * Acquire a lock, or wait for it
-         * @description Waiters get the lock in order of arrival. `wait_ms` is added to the request's time-out. Count `expires_in_ms` from just before you sent the request. A write with `If-Lock: NAME;token=N` is applied only while the lock is held with that token.
+         * @description Waiters get the lock in order of arrival. `wait_ms` is added to the request's time-out. To find out until when you hold the lock, add `expires_in_ms` to the time at which you sent the request. A write with `If-Lock: NAME;token=N` is applied only while the lock is held with that token.
          */
         put: operations["acquireLock"];
         post?: never;
-        /** Release a lock, or break it */
+        /** Release a lock, or take it away from its holders */
         delete: operations["releaseLock"];
         options?: never;
         head?: never;
@@ -1107,7 +1107,7 @@ export interface paths {
         };
         /**
          * Follow a lock
-         * @description Server-Sent Events. Sends the current state at once, and again after each change. Intermediate states may be skipped. A comment every 10 s confirms that the last event is still current.
+         * @description Server-Sent Events. Sends the current state at once, and again after each change. Intermediate states may be skipped. While nothing changes, the stream sends an SSE comment line every 10 s.
          */
         get: operations["streamLock"];
         put?: never;
@@ -1197,7 +1197,7 @@ export interface paths {
         put?: never;
         /**
          * Send a test mail
-         * @description For admins and root. A failure is 409, and names its cause.
+         * @description For admins and root. If the mail cannot be sent, the response is 409 and says why.
          */
         post: operations["testMail"];
         delete?: never;
@@ -1213,7 +1213,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Send a browser to the page that stops digests */
+        /** Redirect to the page for unsubscribing from mails about unread messages */
         get: operations["openUnsubscribe"];
         put?: never;
         /**
@@ -1275,7 +1275,7 @@ export interface paths {
         get?: never;
         /**
          * Register an application service, such as a bridge
-         * @description For admins. The service can then act as every user in its namespaces.
+         * @description For admins. The service can then act as any user whose Matrix id matches its `namespaces`.
          */
         put: operations["putAppService"];
         post?: never;
@@ -1336,7 +1336,7 @@ export interface paths {
         get?: never;
         /**
          * Block a user
-         * @description A blocked user cannot send the caller direct messages, invitations or mentions. They cannot write in their direct room with the caller, and do not see the caller's presence.
+         * @description A blocked user cannot mention the caller by name. Unless they are an admin, they also cannot send the caller direct messages or invitations, or see the caller's presence.
          */
         put: operations["block"];
         post?: never;
@@ -1357,8 +1357,8 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Confirm the session for five minutes
-         * @description The caller proves again who they are, with a second factor or else the password. Do this after an error whose `cause` is `confirmation`, then repeat the refused request. A wrong code gets 403.
+         * Prove the caller's identity again, before a sensitive change
+         * @description Send a second factor, or the password if the user has no second factor. The proof is valid in this session for five minutes. Call this route after an error whose `cause` is `confirmation`, then repeat the refused request. A wrong code gets 403.
          */
         post: operations["confirmSession"];
         delete?: never;
@@ -1376,7 +1376,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Get a challenge to confirm the session */
+        /** Get a passkey challenge for proving the caller's identity again */
         post: operations["beginConfirmation"];
         delete?: never;
         options?: never;
@@ -1391,7 +1391,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the caller's data keys */
+        /** List the names of the caller's private values */
         get: operations["listData"];
         put?: never;
         post?: never;
@@ -1450,7 +1450,7 @@ export interface paths {
         get?: never;
         /**
          * Register a device for notifications
-         * @description Give `url`, `web_push` or `phone`. A user may have up to 20 devices. A device is removed when the session that registered it ends. `exclusive` and `at_least_once` need cluster version 5. `phone` and `secret` need version 6.
+         * @description Give `url`, `web_push` or `phone`. A user may have up to 20 devices. By default, a device is removed when the session that registered it ends. `exclusive` and `at_least_once` need cluster version 5. `phone` and `secret` need version 6.
          */
         put: operations["putDevice"];
         post?: never;
@@ -1507,10 +1507,10 @@ export interface paths {
             cookie?: never;
         };
         get?: never;
-        /** Turn the caller's digests on */
+        /** Turn on the caller's mails about unread messages */
         put: operations["startDigests"];
         post?: never;
-        /** Turn the caller's digests off */
+        /** Turn off the caller's mails about unread messages */
         delete: operations["stopDigests"];
         options?: never;
         head?: never;
@@ -1564,7 +1564,7 @@ export interface paths {
         get?: never;
         /**
          * Open the caller's notes
-         * @description A direct room without a second member. Returns 201 if it is new.
+         * @description The notes are a private room whose only member is the caller. Returns 201 if the room is new.
          */
         put: operations["openNotes"];
         post?: never;
@@ -1620,7 +1620,7 @@ export interface paths {
         put?: never;
         /**
          * Get a challenge for a new passkey
-         * @description The request needs a confirmed session (see `confirmSession`).
+         * @description You may have to prove your identity first, with `POST /v1/me/confirmation`.
          */
         post: operations["beginPasskey"];
         delete?: never;
@@ -1658,7 +1658,7 @@ export interface paths {
         post?: never;
         /**
          * Remove one of the caller's passkeys
-         * @description The request needs a confirmed session (see `confirmSession`).
+         * @description You may have to prove your identity first, with `POST /v1/me/confirmation`.
          */
         delete: operations["removePasskey"];
         options?: never;
@@ -1676,7 +1676,7 @@ export interface paths {
         get?: never;
         /**
          * Change the caller's password
-         * @description Ends the caller's other sessions and their keys. A wrong old password gets 403.
+         * @description Ends the caller's other sessions, and revokes the caller's API keys. If the old password is wrong, the response is 403.
          */
         put: operations["changePassword"];
         post?: never;
@@ -1697,7 +1697,7 @@ export interface paths {
         put?: never;
         /**
          * Replace the caller's recovery codes
-         * @description The request needs a confirmed session (see `confirmSession`).
+         * @description You may have to prove your identity first, with `POST /v1/me/confirmation`.
          */
         post: operations["replaceRecoveryCodes"];
         delete?: never;
@@ -1774,13 +1774,13 @@ export interface paths {
         get?: never;
         /**
          * Make an authenticator app the caller's second factor
-         * @description It replaces an earlier app, and needs a confirmed session (see `confirmSession`).
+         * @description It replaces an earlier app. You may have to prove your identity first, with `POST /v1/me/confirmation`.
          */
         put: operations["putTotp"];
         post?: never;
         /**
          * Remove the caller's authenticator app
-         * @description The request needs a confirmed session (see `confirmSession`).
+         * @description You may have to prove your identity first, with `POST /v1/me/confirmation`.
          */
         delete: operations["removeTotp"];
         options?: never;
@@ -1799,7 +1799,7 @@ export interface paths {
         put?: never;
         /**
          * Get a secret for an authenticator app
-         * @description The request needs a confirmed session (see `confirmSession`), and stores nothing.
+         * @description The secret is not stored until you send it to `PUT /v1/me/totp`. You may have to prove your identity first, with `POST /v1/me/confirmation`.
          */
         post: operations["beginTotp"];
         delete?: never;
@@ -1817,7 +1817,7 @@ export interface paths {
         };
         /**
          * List the caller's rooms, the most recently active first
-         * @description Includes each room's last message. Start the feed at `position`, which is equal on all pages.
+         * @description Includes each room's last message. To receive later changes, pass the response's `position` to `/v1/stream`. All pages have the same `position`.
          */
         get: operations["getOverview"];
         put?: never;
@@ -1860,12 +1860,12 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Show who may invite, and the default rooms
+         * Show who may invite people, and which rooms new users join
          * @description For admins and root.
          */
         get: operations["getInvitePolicy"];
         /**
-         * Set who may invite, and the default rooms
+         * Set who may invite people, and which rooms new users join
          * @description For admins and root.
          */
         put: operations["setInvitePolicy"];
@@ -1931,7 +1931,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the apps for phones */
+        /** List the mobile apps that have push credentials */
         get: operations["listPushApps"];
         put?: never;
         post?: never;
@@ -1950,7 +1950,7 @@ export interface paths {
         };
         get?: never;
         /**
-         * Store the credentials of an app for phones
+         * Store the push credentials of a mobile app
          * @description For admins. Give `firebase` or `apple`. The key cannot be read back.
          */
         put: operations["putPushApp"];
@@ -2148,7 +2148,7 @@ export interface paths {
         get?: never;
         /**
          * Archive a room
-         * @description For its owners. Nobody can write in an archived room.
+         * @description For its owners and for admins. Nobody can write in an archived room.
          */
         put: operations["archiveRoom"];
         post?: never;
@@ -2186,7 +2186,7 @@ export interface paths {
         get?: never;
         /**
          * Ban a user from a room
-         * @description Owners and moderators may ban non-members and ordinary members. A banned user can neither read nor write in the room, even if it is public.
+         * @description Owners and moderators may ban non-members and ordinary members. A banned user can neither read nor write in the room, even if it is public. A ban does not stop an admin.
          */
         put: operations["ban"];
         post?: never;
@@ -2265,7 +2265,7 @@ export interface paths {
         put?: never;
         /**
          * Join a call
-         * @description If you are already in the call on another device, this device replaces it. Safe to repeat.
+         * @description If you are already in the call on another device, the call moves to this device. Safe to repeat.
          */
         post: operations["joinCall"];
         delete?: never;
@@ -2305,7 +2305,7 @@ export interface paths {
         put?: never;
         /**
          * Stay in a call
-         * @description Repeat it every 15 s. A participant is removed after 60 s without it.
+         * @description Repeat this request every 15 s. A participant who does not send it for 60 s is removed from the call.
          */
         post: operations["renewCall"];
         delete?: never;
@@ -2379,7 +2379,7 @@ export interface paths {
         get?: never;
         /**
          * Invite a user to a room
-         * @description For callers who may add members. A user accepts with `putMember` or declines with `uninvite`.
+         * @description For callers who may add members. The invited user accepts by joining the room, or declines by deleting the invitation.
          */
         put: operations["invite"];
         post?: never;
@@ -2423,7 +2423,7 @@ export interface paths {
         post?: never;
         /**
          * Remove a member, or leave
-         * @description A member who leaves a direct room only hides it, until its next message.
+         * @description Leaving a direct room only hides it from the caller until its next message arrives.
          */
         delete: operations["removeMember"];
         options?: never;
@@ -2438,7 +2438,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Resolve names to the members of a room, for mentions */
+        /** Find the room members that the names after an @ refer to */
         get: operations["lookUpMentions"];
         put?: never;
         post?: never;
@@ -2505,14 +2505,14 @@ export interface paths {
         post?: never;
         /**
          * Redact a message
-         * @description Removes the message's content and earlier texts, but keeps its seq. Allowed for the sender, the room's owners and moderators, root and admins.
+         * @description Removes the message's content and earlier texts, but keeps its sequence number. Allowed for the sender, the room's owners and moderators, root and admins. In a direct room, members can redact only their own messages.
          */
         delete: operations["redactMessage"];
         options?: never;
         head?: never;
         /**
          * Edit a message, or finish a streaming one
-         * @description Allowed for the sender, root and admins. The earlier text is kept as a revision.
+         * @description Allowed for the sender, root and admins. After an edit, the earlier text can still be read.
          */
         patch: operations["editMessage"];
         trace?: never;
@@ -2547,7 +2547,7 @@ export interface paths {
         get?: never;
         /**
          * Pin a message
-         * @description For the room's owners and moderators. In a room that a Matrix client created, the power levels decide instead. Redacting a message also unpins it.
+         * @description For admins and the room's owners and moderators. In a room that a Matrix client created, Matrix's power levels decide who may pin. Redacting a message also unpins it.
          */
         put: operations["pinMessage"];
         post?: never;
@@ -2567,14 +2567,14 @@ export interface paths {
         };
         /**
          * Read the previews of a message's links
-         * @description Ask only if the message's attribute `link_preview` is a number.
+         * @description A message has a preview only if its attribute `link_preview` is a number.
          */
         get: operations["listLinkPreviews"];
         put?: never;
         post?: never;
         /**
          * Remove the previews of a message's links
-         * @description For those who may redact the message. An edit does not bring them back.
+         * @description For those who may redact the message. Editing the message does not bring the previews back.
          */
         delete: operations["removeLinkPreviews"];
         options?: never;
@@ -2615,7 +2615,7 @@ export interface paths {
         post?: never;
         /**
          * Remove a reaction
-         * @description Removes the caller's reaction. Owners and moderators may name another user, except in a direct room.
+         * @description Removes the caller's reaction. Owners and moderators may remove another user's reaction, except in a direct room.
          */
         delete: operations["unreact"];
         options?: never;
@@ -2704,7 +2704,7 @@ export interface paths {
         get?: never;
         /**
          * Set the caller's notification level for a room
-         * @description `nothing` mutes the room. Anything else unmutes it, and needs cluster version 6.
+         * @description `nothing` mutes the room. The other levels unmute the room, and need cluster version 6.
          */
         put: operations["putRoomLevel"];
         post?: never;
@@ -2745,7 +2745,7 @@ export interface paths {
         get: operations["listReceipts"];
         /**
          * Set how far the caller has read a room
-         * @description `read` and `delivered` are seqs and never decrease. Sending a message also advances them. The response may take up to a second, because the receipts of several users are written together.
+         * @description `read` and `delivered` are message numbers, and never decrease. Sending an ordinary message outside a thread also advances both. The response may take up to a second, because the receipts of several users are written together.
          */
         put: operations["putReceipt"];
         post?: never;
@@ -2785,7 +2785,7 @@ export interface paths {
         };
         /**
          * List a room's reports
-         * @description For owners and moderators. It leaves out the reporters, and reports of the caller's own messages.
+         * @description For the room's owners and moderators, and for admins. The list does not say who made a report. Reports about the caller's own messages are left out.
          */
         get: operations["listRoomReports"];
         put?: never;
@@ -2807,8 +2807,8 @@ export interface paths {
         put?: never;
         post?: never;
         /**
-         * Take a report off a room's list
-         * @description For owners and moderators. The report stays open for the admins.
+         * Hide a report from the room's moderators
+         * @description For the room's owners and moderators, and for admins. The report stays open for the admins.
          */
         delete: operations["dismissReport"];
         options?: never;
@@ -2844,7 +2844,7 @@ export interface paths {
         put?: never;
         /**
          * Send a signal to members of a room
-         * @description It goes to feeds with `with=signals`. It is never stored, and may be lost.
+         * @description A signal is short-lived data, such as a cursor position. Members receive it only if they opened their feed with `with=signals`. A signal is never stored, and may be lost.
          */
         post: operations["sendSignal"];
         delete?: never;
@@ -2862,7 +2862,7 @@ export interface paths {
         };
         /**
          * Follow a room
-         * @description Server-Sent Events. With `after`, the stream starts with the messages after that seq. With `Last-Event-ID`, it resumes after that event, on any node. With neither, it delivers only new events. A stream with a starting point works without a leader.
+         * @description Server-Sent Events. With `after`, the stream starts with the messages after that seq. With `Last-Event-ID`, it resumes after that event, on any node. With neither, it delivers only new events. With `after` or `Last-Event-ID`, the stream also opens while the cluster has no leader, unless the policy has `require_leader`.
          */
         get: operations["streamRoom"];
         put?: never;
@@ -2987,7 +2987,7 @@ export interface paths {
         get?: never;
         /**
          * Mark a room as unread
-         * @description Sets the caller's `marked_unread`. Receipts and counts do not change.
+         * @description Sets `marked_unread` for this room in the caller's overview. Read receipts and unread counts do not change.
          */
         put: operations["markUnread"];
         post?: never;
@@ -3044,7 +3044,7 @@ export interface paths {
         };
         /**
          * Find the instances of a service
-         * @description An unknown service has no instances. A heartbeat does not count as a change.
+         * @description An unknown service returns an empty list. A request that waits for a change is not woken by a mere heartbeat.
          */
         get: operations["getService"];
         put?: never;
@@ -3091,7 +3091,7 @@ export interface paths {
         put?: never;
         /**
          * Sign in
-         * @description Takes a password, a JWT from a configured issuer, or the ticket of OpenID Connect. A user with a second factor also sends `code`; without it the 401 has the `cause` `second_factor`. The returned token identifies the caller on every node until the session ends, and is shown only once. Sending a JWT together with a session token extends that session.
+         * @description Takes a password, a JWT from a configured issuer, or the ticket from a sign-in with OpenID Connect. A user who has a second factor must send `code` with the password. If `code` is missing, the response is 401 and its `cause` is `second_factor`. The returned token identifies the caller on every node until the session ends, and is shown only once. To extend a session that began with a JWT, send a new JWT together with the session's token.
          */
         post: operations["signIn"];
         delete?: never;
@@ -3220,7 +3220,7 @@ export interface paths {
         };
         /**
          * Receive a browser that returns from an OpenID Connect provider
-         * @description The redirect URI to register at the provider. It sends the browser to `return_to` with `#quorate_ticket=…`. `POST /v1/sessions` exchanges the ticket for a session, or says why the sign-in failed. Providers add their own query parameters, so unknown ones are ignored.
+         * @description Register this route at the provider as the redirect URI. It sends the browser to `return_to` with `#quorate_ticket=…`. `POST /v1/sessions` exchanges the ticket for a session, or says why the sign-in failed. Providers add their own query parameters, so unknown ones are ignored.
          */
         get: operations["finishSignIn"];
         put?: never;
@@ -3242,7 +3242,7 @@ export interface paths {
         put?: never;
         /**
          * End the sessions of a person who has signed out at a provider
-         * @description The back-channel logout URI to register at the provider. The body is a form with the field `logout_token`. An invalid or repeated token gets 400.
+         * @description Register this route at the provider as the back-channel logout URI. The body is a form with the field `logout_token`. An invalid or repeated token gets 400.
          */
         post: operations["logOutByIssuer"];
         delete?: never;
@@ -3319,7 +3319,7 @@ export interface paths {
         put?: never;
         /**
          * Apply several writes, all or none
-         * @description For admins and services. If all conditions hold, `then` runs, otherwise `else`. Only operations marked `x-quorate-in-transactions` are allowed, and they may not set a password or wait. If an operation is refused, the response is its error, and `detail` begins with its index, such as `then[0]`. Each operation of the longer branch counts as one request for the rate limit.
+         * @description For admins and services. If all conditions hold, `then` runs, otherwise `else`. The API reference marks the routes that can be part of a transaction (`x-quorate-in-transactions` in OpenAPI). An operation may not set a password or wait for a lock. If an operation is refused, the response is its error, and `detail` begins with its index, such as `then[0]`. The rate limit counts one request for each operation in `then` or in `else`, whichever list is longer.
          */
         post: operations["transact"];
         delete?: never;
@@ -3419,7 +3419,7 @@ export interface paths {
         put?: never;
         /**
          * Create a user
-         * @description For root and admins. With `--sign-up open`, anyone may sign up with a password and no token. A password is hashed before anything is written.
+         * @description For root and admins. With `--sign-up open`, anyone may sign up with a password and no token. Only a hash of the password is stored.
          */
         post: operations["createUser"];
         delete?: never;
@@ -3441,7 +3441,7 @@ export interface paths {
         post?: never;
         /**
          * Delete a user
-         * @description The user's memberships end, but their messages stay. A room that loses its last owner passes to its longest-standing member.
+         * @description The user's memberships end, but their messages stay. If the user was a room's last owner, another member usually becomes the owner.
          */
         delete: operations["deleteUser"];
         options?: never;
@@ -3461,7 +3461,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Download all that is stored about a user
+         * Download a user's personal data
          * @description For that user and for admins. If the export fails after it has begun, the connection is cut.
          */
         get: operations["exportUser"];
@@ -3489,7 +3489,7 @@ export interface paths {
         post?: never;
         /**
          * Remove all second factors of a user
-         * @description For the user, admins and root. The request needs a confirmed session (see `confirmSession`).
+         * @description For the user, admins and root. You may have to prove your identity first, with `POST /v1/me/confirmation`.
          */
         delete: operations["removeFactors"];
         options?: never;
@@ -3512,12 +3512,12 @@ export interface paths {
         put?: never;
         /**
          * Link an external identity to a user
-         * @description Users prove the identity with a JWT. Admins and root may give the issuer and subject instead. The request needs a confirmed session (see `confirmSession`).
+         * @description Users prove the identity with a JWT. Admins and root may give the issuer and subject instead. You may have to prove your identity first, with `POST /v1/me/confirmation`.
          */
         post: operations["addIdentity"];
         /**
          * Unlink an external identity from a user
-         * @description The user's sessions stay valid. To unlink your own identity, you need a confirmed session (see `confirmSession`).
+         * @description The user's sessions stay valid. To unlink your own identity, you may have to call `POST /v1/me/confirmation` first.
          */
         delete: operations["removeIdentity"];
         options?: never;
@@ -3535,7 +3535,7 @@ export interface paths {
         get?: never;
         /**
          * Mark an account as made by an import
-         * @description For admins and root. The account goes to the first person who signs in with this verified e-mail address through an issuer that has `link_imported`. The account must still have that address, and no other way to sign in.
+         * @description For admins and root. The mark lets a person claim the account by signing in through an identity provider. The provider must have the setting `link_imported`, and must have verified that the person owns `email`. The account can be claimed only while it has that address and no other way to sign in.
          */
         put: operations["markImported"];
         post?: never;
@@ -3560,7 +3560,7 @@ export interface paths {
         put?: never;
         /**
          * Create a key for a program
-         * @description For the user, admins and root. The request needs a confirmed session (see `confirmSession`). The key is a bearer token that acts as the user, and is shown only once.
+         * @description For the user, admins and root. You may have to prove your identity first, with `POST /v1/me/confirmation`. The key is a bearer token that acts as the user, and is shown only once.
          */
         post: operations["createKey"];
         delete?: never;
@@ -3659,7 +3659,7 @@ export interface paths {
         get?: never;
         /**
          * Suspend a user
-         * @description For admins. Nothing can be done as this user until the suspension ends. The user's locks are released.
+         * @description For admins. Until the suspension ends, the user can only sign out. The user's locks are released.
          */
         put: operations["suspendUser"];
         post?: never;
@@ -3679,7 +3679,7 @@ export interface paths {
         };
         /**
          * Send many messages, and follow the feed, over one WebSocket
-         * @description RFC 6455 over HTTP/1.1. Each frame is a JSON object in a text frame; `x-quorate-frames` lists them. Many requests may be in flight. Responses arrive in any order and carry the `id` that the client chose. The rules and errors are the same as over HTTP. A browser page authenticates by offering the subprotocols `quorate.v1` and `bearer.TOKEN`.
+         * @description RFC 6455 over HTTP/1.1. Each request and response is a JSON object in a text frame. Many requests may be in flight. Responses arrive in any order and carry the `id` that the client chose. The rules and errors are the same as over HTTP. A browser page authenticates by offering the subprotocols `quorate.v1` and `bearer.TOKEN`.
          */
         get: operations["openSocket"];
         put?: never;
@@ -3694,7 +3694,7 @@ export interface paths {
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
-        /** @description A private part of a user's account has changed. */
+        /** @description A user's sessions, private data or invitations have changed. */
         AccountChange: {
             /** @description `sessions`, `data` or `invitations`. */
             part: string;
@@ -3800,7 +3800,7 @@ export interface components {
         AuthRule: {
             /** @description Whether a node without `--auth on` refuses to serve. */
             required: boolean;
-            /** @description Whether an admin has allowed nodes without accounts, and no such node has been seen since. */
+            /** @description Whether an admin has allowed nodes without `--auth on`. It becomes false once such a node is seen. */
             waived: boolean;
         };
         /**
@@ -3861,9 +3861,9 @@ export interface components {
             /** @description True after a restore or a recovery, until the schedule is set again. */
             paused: boolean;
             place: string;
-            /** @description What the nodes are failing at. */
+            /** @description The steps of the backup that currently fail. */
             problems: components["schemas"]["BackupProblem"][];
-            /** @description When the cluster last proved its backups by restoring them. */
+            /** @description When the cluster last tested its backups with a successful trial restore. */
             proven_at?: components["schemas"]["Time"];
             /** @description The age of `restorable_until`, by the cluster's clock. */
             restorable_age_ms?: number;
@@ -4083,7 +4083,7 @@ export interface components {
             };
             password?: components["schemas"]["Password"];
         };
-        /** @description A new link. Its token is not shown again. The chat page takes it as `/#invite=TOKEN`. */
+        /** @description A new link. Its token is not shown again. The link to share is the chat page's URL followed by `/#invite=TOKEN`. */
         CreatedInviteLink: {
             id: number;
             token: string;
@@ -4098,7 +4098,10 @@ export interface components {
             rev: components["schemas"]["Rev"];
             value: unknown;
         };
-        /** @description The caller changed a value under `/v1/me/data`. The key `scheduled-messages` also reports changes of `/v1/me/scheduled`. */
+        /**
+         * @description The caller changed a value under `/v1/me/data`. When the caller's scheduled messages change, this event is sent with
+         *     the key `scheduled-messages`.
+         */
         DataEvent: {
             key: string;
             rev: components["schemas"]["Rev"];
@@ -4182,7 +4185,7 @@ export interface components {
          * @example 12-1
          */
         DeliveryId: string;
-        /** @description The text of a streaming message that is not stored yet. */
+        /** @description A piece of text that was just appended to a streaming message. */
         Delta: {
             /** @description The number of UTF-8 bytes of the message before `text`. */
             offset: number;
@@ -4304,7 +4307,7 @@ export interface components {
          * @example 123456
          */
         FactorCode: string;
-        /** @description How a user can sign in, apart from identities and keys. */
+        /** @description Whether a user has a password, and which second factors they have. */
         Factors: {
             /** @description Whether the user may add a password, a second factor or a key. */
             may_add: boolean;
@@ -4313,7 +4316,7 @@ export interface components {
             password: boolean;
             /** @description The number of unused recovery codes. */
             recovery_codes: number;
-            /** @description Whether the user has an admin's rights only in sessions that have shown a second factor. */
+            /** @description Whether the user must present a second factor to use their admin rights. */
             required: boolean;
             /** @description Whether the user has an authenticator app. */
             totp: boolean;
@@ -4356,13 +4359,16 @@ export interface components {
             typing: components["schemas"]["TypingEvent"];
             user: components["schemas"]["UserEvent"];
         };
-        /** @description The feed's position has expired. Load the overview again and follow from its position. */
+        /**
+         * @description The feed cannot resume, because the requested position is too old. Load `/v1/overview` again, and open the feed at
+         *     the position that it returns.
+         */
         FeedExpired: {
             oldest: string;
             rev: components["schemas"]["Rev"];
         };
         /**
-         * @description Events that a feed has only if its reader asks for them.
+         * @description Optional kinds of events, which a client requests in `with` when it opens its feed.
          * @enum {string}
          */
         FeedExtra: "deltas" | "signals";
@@ -4434,7 +4440,7 @@ export interface components {
         };
         /** @enum {string} */
         FollowType: "follow";
-        /** @description A `follow` that asks for further events. */
+        /** @description A `follow` frame that also requests the optional events listed in `with`. */
         FollowWith: {
             id: components["schemas"]["FrameId"];
             /** @description The position after which events start. If absent, only new events are sent. */
@@ -4687,7 +4693,7 @@ export interface components {
         InvitationList: {
             invitations: components["schemas"]["Invitation"][];
         };
-        /** @description An open link, without its token. */
+        /** @description An invite link that still works. Its token is not included. */
         InviteLink: {
             /** @description The user who made it, or `root`. */
             by: string;
@@ -4715,7 +4721,7 @@ export interface components {
             /** @description The link's lifetime. Seven days if absent. */
             ttl_ms?: components["schemas"]["SessionTtl"];
         };
-        /** @description Who besides admins may invite, and where new people start. */
+        /** @description Who besides admins may invite people, and which rooms new users join. */
         InvitePolicy: {
             /** @description Whether everybody but guests may invite. */
             all_users: boolean;
@@ -4724,7 +4730,7 @@ export interface components {
             /** @description The users who may invite even without `all_users`. */
             inviters: string[];
         };
-        /** @description What a link gives now. */
+        /** @description The role and rooms that an invite link currently offers. */
         InvitePreview: {
             /** @description The display name of the link's creator. Absent for root. */
             by?: string;
@@ -4789,7 +4795,7 @@ export interface components {
             device?: components["schemas"]["Device"];
             jwt: components["schemas"]["Jwt"];
         };
-        /** @description A key without its token. */
+        /** @description The details of an API key, without its secret token. */
         KeyInfo: {
             created_at: components["schemas"]["Time"];
             /** @description Absent if the key does not expire. */
@@ -4808,7 +4814,7 @@ export interface components {
          * @example text
          */
         Kind: string;
-        /** @description What a site says about a link. Show all of it as plain text. */
+        /** @description The title, description and picture of a linked web page. Display its texts as plain text, never as HTML. */
         LinkPreview: {
             description?: string;
             /** @description A JPEG of at most 240 by 240 pixels, as a `data:` URL. */
@@ -4992,7 +4998,7 @@ export interface components {
             members: components["schemas"]["Member"][];
             next_cursor?: string;
         };
-        /** @description The seqs up to which a member has received and read a room's messages. */
+        /** @description The message numbers up to which a member has received and read a room's messages. */
         MemberReceipt: {
             delivered: components["schemas"]["Seq"];
             read: components["schemas"]["Seq"];
@@ -5115,8 +5121,8 @@ export interface components {
             status: string;
         };
         /**
-         * @description A request that rejects deliveries, so that they are delivered again together with the later deliveries from the same
-         *     rooms.
+         * @description A request that rejects deliveries, so that they are delivered again. The deliveries that followed in the same room
+         *     are repeated too.
          */
         Nack: {
             delay_ms?: components["schemas"]["NackDelay"];
@@ -5214,7 +5220,10 @@ export interface components {
              */
             video: boolean;
         };
-        /** @description The settings of a check. In Rust, start from `Default::default()`, because later versions may add fields. */
+        /**
+         * @description The settings of a check, which is a service that approves messages before they are stored. In Rust, start from
+         *     `Default::default()`, because later versions may add fields.
+         */
         NewCheck: {
             on_failure: components["schemas"]["OnFailure"];
             /** @description The only room to check. If absent, all rooms are checked. */
@@ -5335,7 +5344,7 @@ export interface components {
             /** @description With `false`, existing previews stay. */
             enabled: boolean;
         };
-        /** @description The settings of an app for phones. Set either `firebase` or `apple`. */
+        /** @description The push credentials and settings of a mobile app. Set either `firebase` or `apple`. */
         NewPushApp: {
             apple?: components["schemas"]["AppleCredentials"];
             firebase?: components["schemas"]["FirebaseCredentials"];
@@ -5515,7 +5524,10 @@ export interface components {
             };
             device?: components["schemas"]["Device"];
         };
-        /** @description With a user and a password, the passkey is the second factor. Without them, it signs in alone. */
+        /**
+         * @description A request to begin a sign-in with a passkey. To use the passkey as a second factor, give `user` and `password`. To
+         *     sign in with only the passkey, omit both.
+         */
         PasskeyStart: {
             password?: components["schemas"]["Password"];
             user?: components["schemas"]["Name"];
@@ -5537,7 +5549,7 @@ export interface components {
             user: components["schemas"]["Name"];
         };
         /**
-         * @description An id that a device chooses for its part in one call. Use a new random one for each start or join.
+         * @description An id that identifies a device in a call. Choose a new random id each time you start or join a call.
          * @example k3J9xQ2m
          */
         Peer: string;
@@ -5547,7 +5559,7 @@ export interface components {
          * @example 127.0.0.1:7204
          */
         PeerAddr: string;
-        /** @description An installed app that Firebase or Apple can reach. */
+        /** @description An app on a phone, which gets notifications through Firebase or Apple. */
         Phone: {
             /** @description The name under which an admin has stored the app's credentials. */
             app: components["schemas"]["Name"];
@@ -5687,7 +5699,7 @@ export interface components {
             /** @description The voter whose place the replica takes. If absent, the cluster gets one more voter. */
             replaces?: components["schemas"]["NodeId"];
         };
-        /** @description An app for phones, without its key. */
+        /** @description The push settings of a mobile app, without its private key. */
         PushApp: {
             /** @description The service account, or Apple's team. */
             account: string;
@@ -5874,19 +5886,19 @@ export interface components {
             thread_unread: number;
             unread: number;
         };
-        /** @description The seqs up to which the caller has received and read a room's messages. */
+        /** @description The message numbers up to which the caller has received and read a room's messages. */
         Receipt: {
             delivered?: components["schemas"]["MessageSeq"];
             read?: components["schemas"]["MessageSeq"];
         };
-        /** @description The seqs up to which a member has received and read the room's messages. */
+        /** @description The message numbers up to which a member has received and read the room's messages. */
         ReceiptChange: {
             delivered: components["schemas"]["Seq"];
             read: components["schemas"]["Seq"];
             room: components["schemas"]["Name"];
             user: components["schemas"]["Name"];
         };
-        /** @description The seqs up to which a member has received and read the room's messages. */
+        /** @description The message numbers up to which a member has received and read the room's messages. */
         ReceiptEvent: {
             delivered: components["schemas"]["Seq"];
             read: components["schemas"]["Seq"];
@@ -6187,7 +6199,7 @@ export interface components {
             /** @description Whether notifications from the room are turned off. */
             muted: boolean;
         };
-        /** @description A message that waits for its time, or that could not be sent. */
+        /** @description A scheduled message that is not due yet, or that could not be sent. */
         Scheduled: {
             /** @description Why the message will not be sent: `no_access`, `read_only`, `limit`, `check`, `late`, `restored`, or else `refused`. */
             failure?: string;
@@ -6276,7 +6288,7 @@ export interface components {
             rev: components["schemas"]["Rev"];
             session: components["schemas"]["Rev"];
         };
-        /** @description A session without its token. */
+        /** @description The details of a session, without its secret token. */
         SessionInfo: {
             created_at: components["schemas"]["Time"];
             /** @description Whether this is the session that made the request. */
@@ -6321,7 +6333,7 @@ export interface components {
             to?: components["schemas"]["Name"];
             type: string;
         };
-        /** @description A request to skip the commands of a log entry that the cluster cannot apply. */
+        /** @description A request to skip the failing writes in an entry of the Raft log. */
         Skip: {
             /** @description The index of the entry, as the nodes' `problem` names it. */
             entry: number;
@@ -6650,7 +6662,7 @@ export interface components {
          */
         Title: string;
         /**
-         * @description A fencing token. It increases with every grant and is never reset.
+         * @description A fencing token: a number that increases each time a lock is acquired, and is never reset.
          * @example 17592186044458
          */
         Token: number;
@@ -6718,6 +6730,8 @@ export interface components {
             name?: components["schemas"]["Name"];
         };
         Undo: {
+            /** @description Whether memberships or Matrix events of any room or user are still being restored or removed. */
+            running: boolean;
             /** @description How long a deletion can be undone. */
             within_ms: number;
             /** @description The longest time that can be chosen: half of the nodes' `--erase-within`. */
@@ -6785,7 +6799,7 @@ export interface components {
         };
         /**
          * @description A user's role in the whole store, as opposed to a role in a room. `service`: A program, such as a bot. It has a user's rights, and may also use the features for backend services (the change
-         *     feed, hooks and so on). `admin`: An administrator, with the same rights as root.
+         *     feed, hooks and so on). `admin`: An administrator, with almost all rights of root. Only root can take backups, for example.
          * @enum {string}
          */
         UserRole: "user" | "service" | "admin";
@@ -10244,7 +10258,7 @@ export interface operations {
             path?: never;
             cookie?: never;
         };
-        /** @description RFC 7396: omitted fields are kept, null removes a value, and attributes merge recursively. */
+        /** @description The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value, and attributes merge recursively. */
         requestBody: {
             content: {
                 "application/json": components["schemas"]["PolicyPatch"];
@@ -10850,7 +10864,7 @@ export interface operations {
             };
             cookie?: never;
         };
-        /** @description RFC 7396: omitted fields are kept, null removes a value, and attributes merge recursively. */
+        /** @description The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value, and attributes merge recursively. */
         requestBody: {
             content: {
                 "application/json": components["schemas"]["RoomPatch"];
@@ -11642,7 +11656,7 @@ export interface operations {
             };
             cookie?: never;
         };
-        /** @description RFC 7396: omitted fields are kept, null removes a value, and attributes merge recursively. */
+        /** @description The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value, and attributes merge recursively. */
         requestBody: {
             content: {
                 "application/json": components["schemas"]["MessageEdit"];
@@ -13310,7 +13324,7 @@ export interface operations {
             };
             cookie?: never;
         };
-        /** @description RFC 7396: omitted fields are kept, null removes a value, and attributes merge recursively. */
+        /** @description The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value, and attributes merge recursively. */
         requestBody: {
             content: {
                 "application/json": components["schemas"]["UserPatch"];

@@ -292,7 +292,7 @@ ANSWERS = {
     "GET /v1/suspensions": "suspensions",
     "GET /v1/sync": "events more position",
     "POST /v1/txn": "results rev succeeded",
-    "GET /v1/undo": "within_ms within_ms_max",
+    "GET /v1/undo": "running within_ms within_ms_max",
     "PUT /v1/undo": "204",
     "GET /v1/unread": "mentions rooms thread_mentions thread_unread unread",
     "GET /v1/user-groups": "groups",

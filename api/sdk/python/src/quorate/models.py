@@ -3155,6 +3155,7 @@ class Undeletion(TypedDict):
 
 
 class Undo(TypedDict):
+    running: bool
     within_ms: int
     within_ms_max: int
 
