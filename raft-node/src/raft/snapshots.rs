@@ -141,7 +141,9 @@ impl<S: StateStore> Snapshots<S> {
     fn keep(&self, snapshot: &Snapshot) {
         let mut kept = self.lock();
         // A snapshot that began before an installation and finished after it contains the old state.
-        if snapshot.meta.last_log_id < kept.installed {
+        // One that another has overtaken may end before the purged log does.
+        let newest = kept.newest.as_ref().and_then(|newest| newest.meta.last_log_id);
+        if snapshot.meta.last_log_id < kept.installed.max(newest) {
             return;
         }
         let before = kept.newest.replace(copy(snapshot));
@@ -208,6 +210,33 @@ mod tests {
 
     use super::*;
 
+    fn apply_upto(state: &MemoryState, index: u64) -> LogId {
+        let last = LogId {
+            term: 1,
+            leader: 1,
+            index,
+        };
+        let applied = Applied {
+            last: Some(last),
+            membership: Vec::new(),
+        };
+        state.write(Vec::new(), &applied).unwrap();
+        last
+    }
+
+    #[tokio::test]
+    async fn an_older_snapshot_does_not_replace_a_newer_one() {
+        let (tmp, state) = (tempfile::tempdir().unwrap(), MemoryState::new());
+        let mut snapshots = Snapshots::open(state.clone(), &tmp.path().join("snapshot")).unwrap();
+        apply_upto(&state, 7);
+        let older = snapshots.take().await.unwrap();
+        let last = apply_upto(&state, 8);
+        snapshots.build_snapshot().await.unwrap();
+        snapshots.keep(&older);
+        let current = snapshots.current().await.unwrap().unwrap();
+        assert_eq!(current.meta.last_log_id, Some(to_raft_log_id(last)));
+    }
+
     #[tokio::test]
     async fn a_snapshot_that_cannot_be_written_is_taken_later() {
         let tmp = tempfile::tempdir().unwrap();
@@ -215,16 +244,7 @@ mod tests {
         let full = tmp.path().join("full");
         std::fs::write(&full, "").unwrap();
         let state = MemoryState::new();
-        let last = LogId {
-            term: 1,
-            leader: 1,
-            index: 7,
-        };
-        let applied = Applied {
-            last: Some(last),
-            membership: Vec::new(),
-        };
-        state.write(Vec::new(), &applied).unwrap();
+        let last = apply_upto(&state, 7);
         let mut snapshots = Snapshots::open(state, &full.join("snapshot")).unwrap();
         snapshots.prepare().await.unwrap_err();
         let promised = snapshots.build_snapshot().await.unwrap();
