@@ -107,6 +107,13 @@ impl Changes {
     pub(super) fn record_finished(&self, change: Change) {
         tracing::info!(kind = ?change.kind, node = change.node, step = ?change.step, detail = %change.detail, "a change of the membership ended");
         let mut shown = self.progress();
+        if change.step == ChangeStep::Done {
+            // Earlier attempts at the same change no longer need attention.
+            let subject = |it: &Change| (it.kind, it.replaces.unwrap_or(it.node));
+            shown
+                .ended
+                .retain(|old| old.step != ChangeStep::Failed || subject(old) != subject(&change));
+        }
         shown.ended.push_back(change);
         if shown.ended.len() > FINISHED_MAX {
             shown.ended.pop_front();
@@ -127,5 +134,20 @@ impl<'a> RemovalGuard<'a> {
 impl Drop for RemovalGuard<'_> {
     fn drop(&mut self) {
         self.0.progress().removing = None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_success_clears_only_the_failures_of_the_same_change() {
+        let changes = Changes::default();
+        changes.record_finished(change(4, Some(2), ChangeStep::Failed, String::new()));
+        changes.record_finished(change(5, None, ChangeStep::Failed, String::new()));
+        changes.record_finished(change(6, Some(2), ChangeStep::Done, String::new()));
+        let nodes: Vec<u64> = changes.progress().ended.iter().map(|it| it.node).collect();
+        assert_eq!(nodes, [5, 6]);
     }
 }
