@@ -33,7 +33,7 @@ AT_ONCE = 4
 def main() -> int:
     parser = argparse.ArgumentParser(prog="check-matrix-synapse")
     parser.add_argument("--seeds", default=ALL)
-    parser.add_argument("--cache", type=Path)
+    parser.add_argument("--cache", type=Path, required=True)
     parser.add_argument("--port", type=int, default=18950)
     parser.add_argument("--steps", action="store_true")
     options = parser.parse_args()
@@ -42,7 +42,7 @@ def main() -> int:
         folder = Path(stack.enter_context(TemporaryDirectory()))
         stack.enter_context(servers.quorate(folder, options.port + 1))
         synapse = cache(lambda: stack.enter_context(servers.synapse(folder, options.port)))
-        stories = [recorded(name, options.cache or folder, synapse) for name in names]
+        stories = [recorded(name, options.cache, synapse) for name in names]
         with ThreadPoolExecutor(AT_ONCE) as pool:
             answers = pool.map(partial(repeat, port=options.port + 1), stories)
             found = list(chain.from_iterable(map(differences, stories, answers)))
@@ -77,7 +77,9 @@ def recorded(name: str, folder: Path, synapse: Callable[[], servers.Server]) -> 
         else:
             Conversation(int(name), users).play()
         folder.mkdir(parents=True, exist_ok=True)
-        file.write_text(json.dumps([[asdict(step) for step in player.steps], player.answers()]))
+        unfinished = file.with_suffix(".part")
+        unfinished.write_text(json.dumps([[asdict(step) for step in player.steps], player.answers()]))
+        unfinished.replace(file)
     steps, answers = json.loads(file.read_text())
     return Story(name, [Step(**step) for step in steps], answers)
 
