@@ -87,7 +87,8 @@ pub(super) fn in_header(name: &HeaderName, operation: &Operation) -> Value {
         name if *name == IDEMPOTENCY_KEY => (
             "Idempotency-Key",
             visible,
-            "Makes retries safe. For 24 hours, the same caller with the same key gets the first request's result.",
+            "Makes retries safe. For 24 hours, a caller who repeats a request with the same key gets the first \
+             one's outcome.",
         ),
         name if *name == IF_LOCK => (
             "If-Lock",

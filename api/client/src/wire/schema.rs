@@ -182,7 +182,7 @@ words! {
     /// Milliseconds to wait after a `nack` (negative acknowledgement) before the changes of the same room are delivered
     /// again.
     NackDelay { "type": "integer", "minimum": 0, "maximum": 3_600_000, "default": 0, "examples": [1000] }
-    /// A human-readable reason: 1 to 1024 bytes without control characters.
+    /// A human-readable reason: up to 1024 bytes without control characters.
     BusReason {
         "type": "string", "minLength": 1, "maxLength": 1024, "pattern": LABEL_PATTERN,
         "examples": ["the mail server is down"]

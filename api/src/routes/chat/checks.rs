@@ -29,7 +29,10 @@ pub(super) fn routes(table: Table) -> Table {
                 wire::PUT_CHECK,
                 "Have a service check messages before they are stored",
             ))
-            .description("For admins. Changing a check keeps its secret.")
+            .description(
+                "For admins. Messages of admins and services are not checked. Changing a check keeps \
+                 its secret.",
+            )
             .volatile_entity(),
             put,
         )

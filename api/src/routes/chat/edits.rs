@@ -28,7 +28,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::EDIT_MESSAGE, "Edit a message, or finish a streaming one")
                 .description(
-                    "Allowed for the sender, root and admins. After an edit, the earlier text can still be read.",
+                    "Allowed for the sender, root and admins. The earlier text can still be read, unless the \
+                     message was still streaming.",
                 )
                 .merge_patch()
                 .entity()
@@ -41,7 +42,7 @@ pub(super) fn routes(table: Table) -> Table {
                 .description(
                     "Removes the message's content and earlier texts, but keeps its sequence number. Allowed for \
                      the sender, the room's owners and moderators, root and admins. In a direct room, members can \
-                     redact only their own messages.",
+                     redact only their own messages. In a room that a Matrix client created, power levels decide.",
                 )
                 .also_in_transactions(),
             redact,

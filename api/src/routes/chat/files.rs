@@ -95,7 +95,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::ephemeral(wire::LINK_FILE, "Create a link that needs no token")
-                .description("The link is valid on every node for 15 minutes, as long as the caller may read the file.")
+                .description(
+                    "The link is valid on every node for up to 15 minutes, as long as the caller may \
+                     read the file.",
+                )
                 .segment::<wire::schema::FileId>("file", ID)
                 .errors(&[Code::Forbidden]),
             create_link,

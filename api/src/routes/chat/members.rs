@@ -27,8 +27,9 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::PUT_MEMBER, "Add a member, or change a member's role")
                 .description(
-                    "If `role` is omitted, a new member gets `member` and an existing member keeps their role. \
-                     If the policy does not let the caller add members, the user is invited instead (202).",
+                    "If `role` is omitted, a member keeps their role. A new one gets `member`, or the role of their \
+                     power level in a room that a Matrix client created. The user is only invited (202) if the \
+                     policy or such a room requires it.",
                 )
                 .optional_body()
                 .entity()

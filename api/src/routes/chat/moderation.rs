@@ -53,8 +53,9 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::BAN, "Ban a user from a room")
                 .description(
-                    "Owners and moderators may ban non-members and ordinary members. A banned user can neither \
-                     read nor write in the room, even if it is public. A ban does not stop an admin.",
+                    "Owners and moderators may ban non-members and ordinary members, except in a direct room. In a \
+                     room that a Matrix client created, power levels decide. A banned user can neither read nor \
+                     write in the room, even if it is public. A ban does not stop an admin.",
                 ).optional_body()
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),

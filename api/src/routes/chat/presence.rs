@@ -47,7 +47,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::GET_PRESENCE, "Show the presence of users")
-                .description("Leaves out unknown users, and users who have blocked the caller.")
+                .description("Leaves out unknown users and, except for admins, users who have blocked the caller.")
                 .query(&[NAME]),
             get,
         )

@@ -54,7 +54,7 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::new(wire::UNREACT, "Remove a reaction")
                 .description(
                     "Removes the caller's reaction. Owners and moderators may remove another user's reaction, \
-                     except in a direct room.",
+                     except in a direct room. In a room that a Matrix client created, power levels decide.",
                 )
                 .query(&[USER, USER_ID])
                 .segment::<wire::ReactionKey>("key", KEY)

@@ -48,7 +48,7 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::new(wire::LIST_ROOM_REPORTS, "List a room's reports")
                 .description(
                     "For the room's owners and moderators, and for admins. The list does not say who made a \
-                     report. Reports about the caller's own messages are left out.",
+                     report. Only admins see reports about their own messages.",
                 )
                 .list(),
             room_reports,

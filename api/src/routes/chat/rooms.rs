@@ -91,7 +91,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::ARCHIVE_ROOM, "Archive a room")
-                .description("For its owners and for admins. Nobody can write in an archived room.")
+                .description(
+                    "For its owners and for admins. Nobody can write in an archived room. A direct \
+                     room cannot be archived.",
+                )
                 .errors(&[Code::Conflict]),
             archive,
         )

@@ -32,8 +32,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::STOP_STREAMING, "Ask the writer of a streaming message to stop")
                 .description(
-                    "The response to the writer's next append has `stop: true`. Does nothing if the message is not \
-                     streaming.",
+                    "The writer learns of it from `stop: true` in the response to an append. Does nothing if the \
+                     message is not streaming.",
                 )
                 .errors(&[Code::Conflict]),
             stop,

@@ -39,7 +39,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::GET_THREAD, "Read a thread")
-                .description("Returns the message with this seq and its replies, oldest first.")
+                .description("Returns the message with this seq and its replies, oldest first, or 404 if it has none.")
                 .list(),
             get,
         )
@@ -52,8 +52,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::FOLLOW_THREAD, "Follow a thread")
                 .description(
-                    "Its replies then notify the caller and count in `thread_unread`. You can follow a message that \
-                     has no replies yet.",
+                    "Its replies then count in `thread_unread`, and notify the caller unless notifications are off. \
+                     You can follow a message that has no replies yet.",
                 )
                 .errors(&[Code::Conflict]),
             follow,

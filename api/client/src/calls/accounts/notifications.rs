@@ -34,8 +34,9 @@ pub struct PushTarget {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     pub secret: Option<String>,
-    /// Whether `url` belongs to one user at a time, as a phone's does. The device is then paused when another user
-    /// registers the same URL. Devices with `web_push` or `phone` are always exclusive.
+    /// Whether `url` belongs to one user at a time, as a phone's does. The policy's `strict_grants` turns it on. The
+    /// device is then paused when another user registers the same URL. Devices with `web_push` or `phone` are always
+    /// exclusive.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub exclusive: bool,
     /// Whether a notification is sent again if it may not have arrived. A repetition has the same `id`. By default, a
@@ -141,7 +142,8 @@ pub struct DeviceList {
     pub devices: Vec<PushDevice>,
 }
 
-/// The messages that trigger a notification. `mentions` also includes all messages in direct rooms.
+/// The messages that trigger a notification. `mentions` also includes direct rooms, followed threads and calls that
+/// ring.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "String")]
 #[schemars(!try_from)]

@@ -33,7 +33,7 @@ pub struct NewCheck {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub room: Option<String>,
-    /// How long a send waits for the check. The default is 1000.
+    /// How long a send waits for the check, at most 3000. The default is 1000.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "u64", range(min = 1, max = 3000))]
     pub timeout_ms: Option<u64>,

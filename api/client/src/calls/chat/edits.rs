@@ -85,7 +85,8 @@ crate::endpoints! {
 }
 
 impl Client {
-    /// Replaces a message's text and returns the updated message. After an edit, the earlier text can still be read.
+    /// Replaces a message's text and returns the updated message. The earlier text can still be read, unless the
+    /// message was still streaming.
     pub async fn edit(&self, room: &str, seq: u64, text: &str) -> Result<Message, Error> {
         let body = MessageEdit { text: text.to_owned() };
         self.call(EDIT_MESSAGE, [&room, &seq])?.json(&body).await

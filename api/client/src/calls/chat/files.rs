@@ -16,7 +16,7 @@ pub struct File {
     #[schemars(with = "schema::FileId")]
     pub id: String,
     pub bytes: u64,
-    /// The media type, which the node detects from the first bytes.
+    /// The media type, which the node detects from the first bytes and, for office documents, the name.
     #[serde(rename = "type")]
     pub type_: String,
     /// The SHA-256 of the content, in lower-case hexadecimal.

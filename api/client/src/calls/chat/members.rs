@@ -27,8 +27,8 @@ pub struct Member {
     pub joined_seq: u64,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
-    /// Present if the user was only invited, because the policy does not let the caller add members. The user is not a
-    /// member yet, so the time, the sequence number and the revision are 0.
+    /// Present if the user was only invited. The user is not a member yet, so the time, the sequence number and the
+    /// revision are 0.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub invited: bool,
 }

@@ -39,7 +39,7 @@ pub struct MentionLookup {
     pub edits_notify: bool,
     /// The number of matching members who fit into neither `mentions` nor `mention_ids`.
     pub omitted: u64,
-    /// The members of the groups who are not in the room.
+    /// The members of the groups who are not in the room. Empty unless the caller may list all users.
     pub absent: Vec<String>,
     /// The names that match no group and no member. `ANN` is also unknown if it could mean both `Ann` and `ann`.
     pub unknown: Vec<String>,

@@ -16,7 +16,7 @@ pub struct NewBan {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::GivenTime")]
     pub until: Option<String>,
-    /// The reason for the ban, which the banned user can read too.
+    /// The reason for the ban, which the banned user can usually read too.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Title")]
     pub reason: Option<String>,
@@ -102,7 +102,7 @@ pub struct NewRedactions {
 /// The progress of redacting one user's messages in a room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Redactions {
-    /// The sender's name. Absent if the user was deleted, or the policy hides the user from the caller.
+    /// The sender's name. Absent for root, a deleted user, or one whom the policy hides from the caller.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub sender: Option<String>,
@@ -143,7 +143,8 @@ pub struct Report {
     /// The message in its current state. Absent if it no longer exists.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<Message>,
-    /// The message as it was when it was reported. Absent for reports from before cluster version 5.
+    /// The message as it was when it was reported. Deleting the message can redact this copy too. Absent for reports
+    /// from before cluster version 5.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copy: Option<Message>,
     /// True if a moderator has taken the report off the room's list.
@@ -167,7 +168,7 @@ pub struct RoomReport {
     /// The message in its current state. Absent if it no longer exists.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<Message>,
-    /// The message as it was when it was reported.
+    /// The message as it was when it was reported. Deleting the message can redact this copy too.
     pub copy: Message,
 }
 

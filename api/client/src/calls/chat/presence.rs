@@ -14,7 +14,7 @@ pub enum PresenceState {
     /// The user has a feed of events open, or had one open within the last minute.
     #[default]
     Online,
-    /// The user has set their state to away.
+    /// The user has set their state to away, or their Matrix clients are idle.
     Away,
     Offline,
 }

@@ -70,7 +70,7 @@ impl Client {
         self.call(LIST_LINK_PREVIEWS, [&room, &seq])?.await
     }
 
-    /// Removes the previews of a message. Editing the message does not bring the previews back.
+    /// Removes the previews of a message. Editing the text does not bring the previews back.
     pub async fn remove_link_previews(&self, room: &str, seq: u64) -> Result<(), Error> {
         self.call(REMOVE_LINK_PREVIEWS, [&room, &seq])?.await
     }

@@ -50,7 +50,7 @@ pub struct ReceiptList {
 /// The delivery and read status of a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MessageStatus {
-    /// `read` or `delivered` once that is true for all other members, and otherwise `committed`.
+    /// `read` or `delivered` once that is true for all other members. Otherwise, or if there are none, `committed`.
     pub status: String,
     /// The number of members other than the sender.
     pub members: u64,

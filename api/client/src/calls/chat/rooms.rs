@@ -39,16 +39,17 @@ pub struct Room {
     pub member_count: u64,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
-    /// The rule for joining the room. If absent, anyone may join a public room.
+    /// The rule for joining the room. If absent, a public room is `open` and others are `invite`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub join: Option<Join>,
     /// The limits on the room's history. If absent, all messages are kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Retention>,
-    /// Who may send and edit messages. If absent, all who may read the room.
+    /// Who may send and edit messages. If absent, all who may read the room. Matrix's power levels can restrict it
+    /// further.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub send: Option<Senders>,
-    /// The time that a user must wait between two messages. It is absent unless the room is in slow mode.
+    /// The time that an ordinary user must wait between two messages. It is absent unless the room is in slow mode.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slow_ms: Option<u64>,
     /// True if the group hides its history from those who join. It is absent otherwise. It is always absent in a room

@@ -32,7 +32,8 @@ impl Append {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Appended {
-    /// The number of bytes that this node has. It is the `offset` of the next append, and may be less than was sent.
+    /// The number of bytes that this node has accepted. It is the `offset` of the next append, and may be less than was
+    /// sent.
     pub received: u64,
     /// The number of bytes that are stored on a majority of the nodes.
     pub committed: u64,
@@ -93,7 +94,7 @@ pub struct NewSignal {
     #[serde(rename = "type")]
     #[schemars(with = "schema::Kind")]
     pub type_: String,
-    /// The only member who gets the signal. If absent, all members do.
+    /// The only member who gets the signal. If absent, it is for all members. Required above 1000 members.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub to: Option<String>,

@@ -32,7 +32,8 @@ const NAME: Parameter = Parameter::repeated(
         json!({"type": "array", "maxItems": MENTIONS_MAX, "items":
                {"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}})
     },
-    "A member, a group of users, or `here` for the members who are online. Letter case is ignored. May be repeated.",
+    "A member, a group of users, or `here` for the members who are online. Letter case is ignored. May be \
+     repeated. Above 10,000 members, `here` is unknown and a member's name must be exact.",
 );
 
 pub(super) fn routes(table: Table) -> Table {

@@ -37,9 +37,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::REMOVE_LINK_PREVIEWS, "Remove the previews of a message's links")
-                .description(
-                    "For those who may redact the message. Editing the message does not bring the previews back.",
-                )
+                .description("For those who may redact the message. Editing the text does not bring the previews back.")
                 .errors(&[Code::Conflict]),
             remove,
         )
