@@ -37,7 +37,7 @@ pub enum Invite {
         #[command(flatten)]
         terms: Terms,
     },
-    /// List the links that still work, newest first
+    /// List the open links, newest first
     List,
     /// End a link
     Revoke {

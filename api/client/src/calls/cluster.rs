@@ -196,7 +196,7 @@ pub struct PreferredLeaders {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Transfer {
-    /// The id of the new leader. If absent, the voter with the most up-to-date log is chosen.
+    /// The id of the new leader. If absent, the leader chooses another voter.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::NodeId")]
     pub to: Option<u64>,
@@ -227,7 +227,7 @@ pub struct NodeHash {
     /// The reason why the node returned no hash.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// Whether this node's hash differs from the one that most nodes have.
+    /// Whether this node's hash differs from the majority's or, if there is no majority, from any voter's.
     pub differs: bool,
 }
 

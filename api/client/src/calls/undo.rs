@@ -20,7 +20,7 @@ pub struct Deletion {
     pub id: u64,
     #[schemars(with = "schema::Name")]
     pub name: String,
-    /// The name under which the room comes back, if its creator is erased and the policy has `strict_deletion`.
+    /// The name under which the room comes back, if `strict_deletion` renames it because its creator is erased.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_name: Option<String>,
     /// The room's title, or the user's display name.
@@ -31,7 +31,7 @@ pub struct Deletion {
     pub by: Option<String>,
     #[schemars(with = "schema::Time")]
     pub deleted_at: String,
-    /// When the deletion becomes final.
+    /// When the deletion becomes final. Low disk space can make it final earlier.
     #[schemars(with = "schema::Time")]
     pub until: String,
 }

@@ -45,19 +45,16 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::MAIL_INVITE_LINK, "Send an invite link by e-mail")
                 .description(
-                    "Admins get `already_exists` if the person already has an account, for example one with this \
-                     confirmed address. Other callers do not learn whether the address has an account.",
+                    "Admins get `already_exists` if the address is taken, for example because a user has \
+                     confirmed it. Other callers do not learn whether the address has an account.",
                 )
                 .errors(&CREATION_ERRORS)
                 .errors(&[Code::AlreadyExists]),
             mail,
         )
         .add(
-            Operation::new(
-                wire::LIST_INVITE_LINKS,
-                "List the caller's invite links that still work",
-            )
-            .description("Newest first. Admins get everybody's."),
+            Operation::new(wire::LIST_INVITE_LINKS, "List the caller's open invite links")
+                .description("Newest first. Admins get everybody's."),
             list,
         )
         .add(
@@ -69,7 +66,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::LIST_WAITING_PEOPLE, "List imported people who cannot sign in").description(
-                "For admins and root. Returns up to 4000 people, and leaves out those who have an open invitation.",
+                "For admins and root. Returns up to 4000 people, and leaves out those with an admin's open invitation.",
             ),
             waiting,
         )

@@ -49,7 +49,7 @@ pub(super) fn routes(table: Table) -> Table {
         Operation::new(wire::LIST_CHANGES, "Read the store's changes, in order")
             .description(
                 "For admins and services. To continue, repeat the request with the returned `position`. If \
-                 `more` is true, further changes are already waiting.",
+                 `more` is true, further changes may already be waiting.",
             )
             .query(&[POSITION, LIMIT, WAIT_MS, ROOM, EVENTS])
             .errors(&[Code::Forbidden, Code::NotFound, Code::Conflict]),

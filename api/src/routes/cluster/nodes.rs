@@ -65,7 +65,7 @@ pub(super) fn routes(table: Table) -> Table {
             )
             .description(
                 "For root. The cluster usually skips a failing write by itself. It waits for this request \
-                 only if a client may have been told that the write succeeded.",
+                 if, for example, a client may have been told that the write succeeded.",
             )
             .admin()
             .without_redirect(),

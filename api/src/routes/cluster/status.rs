@@ -48,7 +48,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::TRANSFER_LEADERSHIP, "Transfer leadership")
                 .description(
-                    "The node in `to` becomes the leader. Without `to`, the most up-to-date voting node is \
+                    "The node in `to` becomes the leader. Without `to`, another voting node is \
                      chosen. Responds once that node leads.",
                 )
                 .optional_body()

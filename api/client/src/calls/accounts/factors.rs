@@ -20,7 +20,7 @@ pub struct Factors {
     pub passkeys: Vec<Passkey>,
     /// The number of unused recovery codes.
     pub recovery_codes: u32,
-    /// Whether the user must present a second factor to use their admin rights.
+    /// Whether the user is an admin whose password alone gives no admin rights.
     pub required: bool,
     /// Whether the user may add a password, a second factor or a key.
     pub may_add: bool,

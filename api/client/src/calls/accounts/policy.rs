@@ -11,7 +11,7 @@ use crate::wire::{schema, string_enum};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Policy {
-    /// The preset that has these values. It is absent if a value was changed.
+    /// The preset that has these rights and rules for passwords, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub preset: Option<Preset>,
     pub users: Rights,

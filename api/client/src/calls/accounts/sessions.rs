@@ -36,7 +36,7 @@ impl std::fmt::Debug for NewSession {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Session {
     pub token: String,
-    /// The session's id, with which another session can end it. Older nodes do not send it.
+    /// The session's id, with which another session can end it. Absent after an extension, and from older nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub session: Option<u64>,
     pub expires_at: String,

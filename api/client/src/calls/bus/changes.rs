@@ -39,11 +39,11 @@ pub struct BusChange {
     pub position: String,
     /// The kind of change, such as `message`. Later versions may add more.
     pub event: String,
-    /// The room of the change. Absent for changes outside rooms.
+    /// The room of the change. Absent outside rooms, and may be absent if `gone` is true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub room: Option<String>,
-    /// Whether the content has since been deleted. If so, `data` is `{}`.
+    /// Whether the content has since been deleted or hidden from the reader. If so, `data` is `{}`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub gone: bool,
     pub data: Value,
@@ -55,7 +55,7 @@ pub struct ChangePage {
     /// The position to pass to the next request.
     #[schemars(with = "schema::Position")]
     pub position: String,
-    /// Whether more changes are already available.
+    /// Whether more changes may already be available.
     pub more: bool,
 }
 

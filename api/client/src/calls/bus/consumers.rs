@@ -67,7 +67,7 @@ pub struct Progress {
     pub pending: u64,
     /// The number of stored dead letters (changes whose delivery failed too often).
     pub dead: u64,
-    /// The number of dead letters that were discarded because there were too many.
+    /// The number of dead letters that were discarded, usually because there were too many.
     pub dropped: u64,
     pub delivered: u64,
     pub redelivered: u64,

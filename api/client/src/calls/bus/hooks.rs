@@ -123,7 +123,7 @@ pub struct HookEvent {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub room: Option<String>,
-    /// Whether the content has since been deleted. If so, `data` is `{}`.
+    /// Whether the content has since been deleted or hidden from the reader. If so, `data` is `{}`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub gone: bool,
     pub data: Value,

@@ -43,7 +43,8 @@ impl std::fmt::Debug for IncomingWithUrl {
 pub struct Incoming {
     #[schemars(with = "schema::Name")]
     pub name: String,
-    /// The member in whose name messages are posted. Absent if that user was deleted.
+    /// The member in whose name messages are posted. Absent if that user was deleted, or if the admin who named them
+    /// is no longer an admin.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub sender: Option<String>,

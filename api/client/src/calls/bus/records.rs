@@ -33,7 +33,7 @@ pub struct Record {
     pub value: Value,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
-    /// The time until the record expires. Absent if it has no ttl.
+    /// The time until the record expires. Absent if it has no ttl, and in the change feed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_in_ms: Option<u64>,
 }
