@@ -38,8 +38,8 @@ pub struct Global {
     )]
     pub acting: Option<String>,
     /// Give up after this time, including retries and failover: 10 or 2.5 (seconds), 500ms, 1m or 2h [default: 30; 5
-    /// for status and doctor; 10 for bench; 24h for status --verify; 120 for import, export and backup; 600 for node
-    /// add, replace and promote; none for erase]
+    /// for status and doctor; 10 for bench; 24h for status --verify; 120 for import, export and backup; 600 without
+    /// progress for join and for node add, replace, promote and refill; none for erase]
     #[arg(long, global = true, env = "QUORATE_TIMEOUT", value_name = "TIME", value_parser = parse_time)]
     pub timeout: Option<Duration>,
     /// Token to authenticate with: a session token from `quorate login`, or the root (administrator) token

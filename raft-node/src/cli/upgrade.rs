@@ -37,7 +37,7 @@ Example:
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = HELP)]
 pub(crate) enum Upgrade {
-    /// Show the cluster version, what each node supports, and whether a rollback is possible
+    /// Show the cluster version, which nodes the upgrade waits for, and whether a rollback is possible
     Status,
     /// Keep the cluster version from rising, until `upgrade finish`
     Hold,

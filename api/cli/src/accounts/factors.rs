@@ -25,7 +25,7 @@ pub enum Factor {
         /// Show this user's instead (admins only)
         user: Option<String>,
     },
-    /// Add an authenticator app: shows a secret, reads the app's code from standard input, and prints recovery codes
+    /// Add an authenticator app: shows a secret, reads its code from standard input, and prints any new recovery codes
     AddTotp,
     /// Remove your authenticator app
     RemoveTotp,

@@ -12,7 +12,7 @@ const EXAMPLES: &str = "Examples:
   quorate login alice --device laptop --output json <password.txt
 
 On a terminal, the command prompts for the password. Otherwise it reads one line from standard input.
-The token is valid on every node until it expires, you run `quorate logout`, or the password changes.";
+The token is valid on every node until it expires or its session ends, as with `quorate logout`.";
 
 pub const LOGOUT_EXAMPLES: &str = "Example:
   quorate logout --token \"$QUORATE_TOKEN\"

@@ -35,7 +35,8 @@ pub enum Policy {
     /// Choose a preset or change single rights; what you do not give is unchanged
     #[command(after_help = EXAMPLES)]
     Set {
-        /// Replace all rights first. `team`: people who trust each other. `community`: strangers can join
+        /// Replace all rights and password rules first. `team`: people who trust each other. `community`: strangers can
+        /// join
         #[arg(long, value_parser = ["team", "community"])]
         preset: Option<String>,
         /// Change a right of users, as `policy show` names it; may be repeated. A limit is a number or `none`

@@ -20,7 +20,8 @@ const STREAMS_EXAMPLES: &str = "Examples:
   quorate bench streams --subscribers 100 --rooms 1 --clients 16      # send as fast as possible
 
 Each subscriber reads one room. A delivery is timed from sending the message until the subscriber
-receives it. The run fails if an acknowledged message does not reach every subscriber of its room.";
+receives it. The run fails if an acknowledged message does not reach every subscriber of its room.
+Without --clients, --rate defaults to 100.";
 
 #[derive(Debug, clap::Args, Serialize)]
 #[command(after_help = STREAMS_EXAMPLES)]

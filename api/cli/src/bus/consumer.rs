@@ -108,8 +108,8 @@ pub enum Consumer {
     Requeue {
         /// The name of the consumer group
         group: String,
-        /// The positions of the dead letters, as shown by `consumer dead` [default: the oldest ones, as many as fit in
-        /// the group's queue]
+        /// The positions of the dead letters, as shown by `consumer dead` [default: the oldest 1000, or as many as fit
+        /// in the group's queue]
         positions: Vec<String>,
     },
 }

@@ -15,9 +15,9 @@ const EXAMPLES: &str = r#"Examples:
   quorate check list
   quorate check delete spam
 
-A node posts users' new messages and edits to the check's URL. The requests are signed like those of
-`quorate hook`. The service answers {"action": "allow"}, {"action": "refuse", "reason": "…"} or
-{"action": "replace", "texts": ["…"]}."#;
+A node posts new messages and edits to the check's URL, except those of admins and services. The
+requests are signed like those of `quorate hook`. The service answers {"action": "allow"},
+{"action": "refuse", "reason": "…"} or {"action": "replace", "texts": ["…"]}."#;
 
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]

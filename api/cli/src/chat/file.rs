@@ -21,7 +21,7 @@ const EXAMPLES: &str = "Examples:
   quorate file get $id small.jpg --width 320 --as bob
   quorate file link $id --as bob
 
-A file is deleted once no message or avatar has referred to it for a day.";
+A file from `file put` is deleted once nothing has referred to it for a day, or sooner by an erasure.";
 
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]

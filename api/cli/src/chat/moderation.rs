@@ -18,7 +18,8 @@ const EXAMPLES: &str = "Examples:
   quorate moderate reports                            # list open reports (admins only)
   quorate moderate reports --room lobby --as alice    # list the reports of a room
 
-Inviting, banning and redacting are allowed for the room's owners and moderators, and for admins.";
+The room's owners and moderators, and admins, may invite, ban and redact. In a Matrix room, power
+levels decide.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
@@ -51,7 +52,7 @@ pub enum Moderate {
         #[arg(long, conflicts_with = "user", value_name = "NUMBER")]
         id: Option<u64>,
     },
-    /// Report a message to the admins and the room's moderators
+    /// Report a message to the admins and, except in a direct room, the room's moderators
     Report { room: String, seq: u64, reason: String },
     /// List open reports, oldest first: all of them (admins only), or those of one room
     Reports {

@@ -12,7 +12,8 @@ const EXAMPLES: &str = "Examples:
   quorate pins lobby
   quorate unpin lobby 17 --as alice
 
-The room's owners and moderators, and admins, may pin messages. A room can have up to 100 pinned messages.";
+The room's owners and moderators, and admins, may pin messages. In a Matrix room, power levels decide.
+A room can have up to 100 pinned messages.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

@@ -15,7 +15,7 @@ const EXAMPLES: &str = "Examples:
 pub enum Previews {
     /// Show whether links get previews
     Status,
-    /// Turn previews on. The leader node then fetches the first link of each new message
+    /// Turn previews on. The leader node then fetches the first link in new messages, except in code
     On,
     /// Turn previews off. Existing previews stay
     Off,

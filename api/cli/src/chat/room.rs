@@ -31,7 +31,7 @@ pub enum Room {
     /// Create a room
     Create {
         room: String,
-        /// Who may read and send: every user (public), only members (group), or exactly two members (direct)
+        /// Whom the room is for: all users (public), its members (group), or exactly two members (direct)
         #[arg(long, value_enum, default_value_t = Kind::Public)]
         kind: Kind,
         /// Title to display for the room
@@ -90,7 +90,7 @@ pub enum Room {
         /// Who may join the room: any user (open), or only invited users (invite)
         #[arg(long, value_enum)]
         join: Option<Join>,
-        /// Keep only the newest N messages, and delete older ones
+        /// Keep the newest N messages, and delete older ones in batches
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
         keep_messages: Option<u64>,
         /// Delete messages that are older than this number of days

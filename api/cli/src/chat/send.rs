@@ -56,7 +56,7 @@ pub struct Send {
     /// Mention this member of the room; may be repeated
     #[arg(long, value_name = "USER")]
     mention: Vec<String>,
-    /// Mention everybody in the room (owners and moderators only)
+    /// Mention everybody in the room (normally for owners, moderators and admins)
     #[arg(long, conflicts_with = "mention")]
     mention_room: bool,
     /// Mention a member (case is ignored), a group of users, or `here` for the members who are online; may be repeated.

@@ -52,7 +52,7 @@ Reads the logs of ZNC, irssi, WeeChat, HexChat, mIRC and eggdrop. Each line beco
 The prefixes @ + % ~ & are removed from nicks. White space, control characters and slashes in a
 nick are encoded as %XX. Missing users are created, and so is the room (as a public room). Blank
 lines are not imported, but they count when lines are numbered. A file with no recognisable IRC line
-is refused. With --raw, any text file is accepted, and blank lines are imported too.
+is refused. With --raw, any text file is accepted, and prefixes and blank lines are kept.
 
 Times are read as UTC. The date comes from the log itself, from --date, or from the file name. If
 any hour in a log is 00 or above 12, the log has a 24-hour clock. Otherwise a 12-hour clock is
@@ -133,7 +133,7 @@ pub enum Import {
         #[arg(long, value_name = "NAME", value_parser = encoding::parse)]
         encoding: Option<&'static Encoding>,
         /// Accept any text file, even if it does not look like an IRC log. Only lines of the form `[HH:MM] <nick> text`
-        /// or `[HH:MM] * nick action` are recognised; other lines become system messages
+        /// or `[HH:MM]  * nick action` (with two spaces) are recognised; other lines become system messages
         #[arg(long)]
         raw: bool,
         /// A file that says which log lines reply to which, so that they are imported as threads. For example, the line

@@ -72,7 +72,7 @@ A restored backup starts a new cluster, which may have any number of nodes:
        Then run `quorate join TOKEN` there.
      Otherwise start all nodes with the same --initial-cluster, the others with empty directories.
      They copy the data from the restored node. Its log names any node that was started wrongly.
-All sessions and locks end, so users must sign in again. Clients must discard their saved positions
+All sessions, keys and locks end, so users must sign in again. Clients must discard saved positions
 and reload their rooms. If PLACE has scheduled backups, users who were erased after the restored
 time are erased again. The schedule of backups is paused until you run `quorate backup schedule`
 again. If strict_deletion is on (see `quorate policy`), a restore from scheduled backups also leaves

@@ -16,7 +16,7 @@ Start the new node with --join and the URL of an existing node, then add it:
   quorate node add 4 --client-url http://127.0.0.1:7104 --peer-addr 127.0.0.1:7204
 
 The new node copies the cluster's data, and becomes a voter once it has caught up. The command
-waits, even across leader changes, and gives up after --timeout without progress. If it is
+waits, even across leader changes, and gives up after --timeout. If it is
 interrupted or times out, it exits with 3 and the cluster continues the change. Repeat the command
 to resume waiting.
 

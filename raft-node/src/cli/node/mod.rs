@@ -61,7 +61,7 @@ pub(crate) enum Node {
     Transfer(transfer::Transfer),
     /// Choose the nodes that should lead, such as those near most users
     Prefer(prefer::Prefer),
-    /// Make nodes take a snapshot of their state and delete the log entries that it covers
+    /// Make nodes take a snapshot of their state and delete older log entries
     Snapshot(snapshot::Snapshot),
 }
 

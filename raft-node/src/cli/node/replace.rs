@@ -17,7 +17,7 @@ To replace a node that has lost its disk, start a node with a new id and an empt
 
 The old node remains a voter until the new node has caught up. Then they are swapped in one step, so
 the number of voters never drops. The command waits, even across leader changes, and gives up after
---timeout without progress. If it is interrupted or times out, it exits with 3 and the cluster
+--timeout. If it is interrupted or times out, it exits with 3 and the cluster
 continues the change. Repeat the command to resume waiting.";
 
 #[derive(Debug, clap::Args)]

@@ -27,8 +27,9 @@ pub(crate) struct AccountSettings {
     /// [default: closed]
     #[arg(long, env = "QUORATE_SIGN_UP", value_enum)]
     pub(crate) sign_up: Option<SignUp>,
-    /// How long a user stays signed in, such as 90s, 15m or 12h; from 1 second to 366 days. Sessions from an external
-    /// identity provider use the setting in its `issuer` table instead [default: 30d]
+    /// How long a user stays signed in, such as 90s, 15m or 12h; from 1 second to 366 days. A Matrix client extends its
+    /// session by using it. Sessions from an external identity provider use the setting in its `issuer` table instead
+    /// [default: 30d]
     #[arg(long, env = "QUORATE_SESSION_TTL", value_name = "TIME")]
     pub(crate) session_ttl: Option<String>,
     /// Attempts to sign in or sign up that one address may make per second at each node. A burst of 20 times this
