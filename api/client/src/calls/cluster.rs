@@ -322,8 +322,7 @@ impl Client {
         self.call(REMOVE_NODE, [&id])?.idempotent().await
     }
 
-    /// Transfers leadership to the voter `to`, and returns the new leader's id. `None` chooses the voter with the most
-    /// up-to-date log.
+    /// Transfers leadership to the voter `to`, and returns the new leader's id. With `None`, the leader chooses.
     pub async fn transfer(&self, to: Option<u64>) -> Result<u64, Error> {
         let request = self.call(TRANSFER_LEADERSHIP, [])?.json(&Transfer { to });
         Ok(request.idempotent().await?.leader)

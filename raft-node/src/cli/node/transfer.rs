@@ -9,7 +9,7 @@ use quorate_cli::terminal::output::Output;
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate node transfer          # to the most up-to-date voter
+  quorate node transfer          # to a voter that the leader chooses
   quorate node transfer --to 2   # to node 2
 
 Use this before maintenance on the leader's machine, for example. The command exits once another node is the leader.";
@@ -17,8 +17,8 @@ Use this before maintenance on the leader's machine, for example. The command ex
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Transfer {
-    /// Id of the node that should become the leader; it must be a voting member [default: the most up-to-date voting
-    /// member]
+    /// Id of the node that should become the leader; it must be a voting member [default: an up-to-date voter,
+    /// chosen by whether its disk has room, then by `node prefer`]
     #[arg(long, value_name = "ID", value_parser = parse_id)]
     to: Option<u64>,
 }
