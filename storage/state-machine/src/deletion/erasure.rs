@@ -21,7 +21,7 @@ use crate::bus::eviction;
 use crate::chat::files;
 pub use crate::chat::messages::client_ids::erased_client_id;
 use crate::deletion::steps;
-use crate::deletion::users::{lock_out, remove_account};
+use crate::deletion::users::{lock_out, release_address, remove_account};
 use crate::engine::prelude::*;
 use crate::engine::version::{ERASURE, OWNERS};
 use crate::lists::refusals::moderation::ModerationRefusal;
@@ -125,6 +125,7 @@ impl Rules for EraseUser {
             Some(mut account) => {
                 users::check_not_last_admin(context, &account)?;
                 files::change_avatar(context, account.avatar.0.take().as_deref(), None)?;
+                release_address(context, user, &account)?;
                 (account.email, account.attributes, account.password_hash) = (None, None, None);
                 ERASED_NAME.clone_into(&mut account.display_name);
                 lock_out(context, user, account)?;

@@ -168,8 +168,7 @@ pub(crate) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId
     context.announce(Change::UserDeleted(user))?;
     files::change_avatar(context, row.avatar.0.as_deref(), None)?;
     invitations::end_for_user(context, user)?;
-    invite_links::delete_for(context, row)?;
-    addresses::remove(context, user, row)?;
+    release_address(context, user, row)?;
     identities::delete_for_user(context, user)?;
     suspensions::forget_reason(context, user)?;
     if !undo::users::retain_rows(context, user)? {
@@ -181,6 +180,12 @@ pub(crate) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId
     context.delete(at::User { user });
     context.touch(Touched::User { user });
     Ok(())
+}
+
+/// Deletes the rows that only the user's address leads to. Call it while `row` still has the address.
+pub(super) fn release_address<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) -> Result<(), Fatal> {
+    invite_links::delete_for(context, row)?;
+    addresses::remove(context, user, row)
 }
 
 pub(crate) fn delete_private_rows<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {

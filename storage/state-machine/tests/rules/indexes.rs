@@ -43,6 +43,8 @@ pub(crate) fn check(world: &World) {
             | Key::Eager(at::Eager { user: id })
             | Key::Own(at::Own { user: id, .. })
             | Key::UserSession(at::UserSession { user: id, .. }) => has(user(id)),
+            Key::MailAddress(it) if it.user == UserId::ROOT => any!(Key::Mailbox(own) if has(user(own.user))),
+            Key::MailAddress(it) => has(user(it.user)),
             Key::Address(_) => any!(Key::Devices(_)),
             Key::Outbox(it) => has(Key::OutboxSize(at::OutboxSize { user: it.user })),
             Key::OutboxSize(at::OutboxSize { user }) => {

@@ -8,8 +8,10 @@ use quorate_state_machine::chat::push::{
     ClaimDue, ClaimIntoOutbox, DueRange, FindDue, GetNotices, GetNotifications, GetPushKey, ListDevices, ListOutbox,
     Notification, NotifyLevel, OutboxEntry, PushCursor, SettleOutbox, has_devices,
 };
+use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::{Caller, Command, EntryMeta, Revision, SpaceId};
 
+use crate::bus;
 use crate::new_epoch::begin_new_epoch;
 use crate::scripts::commands;
 use crate::world::{World, root};
@@ -217,4 +219,25 @@ fn an_upgrade_leaves_each_browser_to_its_newest_user_in_several_steps() {
             .is_empty()
     };
     assert!((0..450).filter(has_device).eq(150..300));
+}
+
+#[test]
+fn an_imported_reply_is_marked_once_there_is_a_matrix_pusher() {
+    for (raise, marks) in [("raise-version 5", 0), ("raise-version 6", 1)] {
+        let mut world = World::default();
+        for line in [
+            raise,
+            "create-user ada password_hash=hash",
+            "matrix-enable x",
+            r#"sign-in ada 1 device="Matrix PHONE""#,
+            "@ada create-room tea public",
+            "@ada send tea question",
+            "send tea before sender=ada sent_at=0 thread=1",
+            "@!1 matrix-pusher phone",
+            "send tea after sender=ada sent_at=0 thread=1",
+        ] {
+            bus::run(&mut world, 0, line).response.expect(line);
+        }
+        assert_eq!(bus::count(&world, |key| matches!(key, Key::ImportedAnswer(_))), marks);
+    }
 }

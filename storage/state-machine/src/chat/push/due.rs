@@ -20,6 +20,7 @@ use crate::chat::{files, mentions, threads};
 use crate::engine::journal;
 use crate::engine::prelude::*;
 use crate::engine::streaming::Streaming;
+use crate::engine::version::MATRIX_ROOMS;
 use crate::entity::RoomKind;
 use crate::ids::Position;
 
@@ -208,8 +209,11 @@ pub struct ImportedReplyRow {}
 
 pub(crate) fn mark_imported_reply<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq) -> Result<(), Fatal> {
     // If no user has a push device, the reply needs no marker, because a device is never notified of messages older
-    // than itself. The same holds for digests and the SMTP server.
-    if has_devices(&*context.state, context.space)? || context.read().row(at::MailServer {})?.is_some() {
+    // than itself. The same holds for Matrix pushers, and for digests and the SMTP server.
+    if has_devices(&*context.state, context.space)?
+        || context.read().row(at::MailServer {})?.is_some()
+        || (context.version >= MATRIX_ROOMS && context.read().first(&KeyGroup::all::<at::Pushers>())?.is_some())
+    {
         context.put(at::ImportedAnswer { room, seq }, &ImportedReplyRow {});
     }
     Ok(())

@@ -5,8 +5,11 @@ use quorate_state_machine::accounts::mail::addresses::{self, ConfirmAddress};
 use quorate_state_machine::accounts::mail::links::RequestReset;
 use quorate_state_machine::accounts::mail::outbox::{AdvanceMail, GetMailWork};
 use quorate_state_machine::accounts::sessions::typed_name::FindCredentials;
+use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::{Caller, Code, EntryMeta, Envelope, SpaceId, TokenHash, UserId};
 
+use crate::bus::count;
+use crate::moderation::finish;
 use crate::scripts::envelope;
 use crate::world::{World, create_user, root};
 
@@ -64,6 +67,24 @@ fn the_upgrade_lets_old_users_sign_in_by_an_address_that_only_they_have() {
     }
     assert_eq!(find(&world, "ann@a.test"), Some(UserId(1)));
     assert_eq!(find(&world, "both@a.test"), None);
+}
+
+#[test]
+fn deletion_and_erasure_free_an_address() {
+    let rows = |world: &World| count(world, |key| matches!(key, Key::MailAddress(_) | Key::InviteLink(_)));
+    for verb in ["delete-user", "erase-user"] {
+        let (mut world, confirm) = with_confirmation();
+        run(&mut world, &confirm);
+        run(&mut world, &envelope("CreateInviteLink 1 bob@a.test 0 0 60000 None"));
+        run(&mut world, &envelope("create-user bob email=bob@a.test"));
+        assert_eq!(rows(&world), 3);
+        for user in ["ann", "bob"] {
+            run(&mut world, &envelope(&format!("{verb} {user}")));
+        }
+        finish(&mut world, 0);
+        assert_eq!(rows(&world), 0, "{verb}");
+        run(&mut world, &root(RequestReset(addresses::hash("ann@a.test")).into()));
+    }
 }
 
 #[test]

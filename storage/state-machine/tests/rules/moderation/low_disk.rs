@@ -14,7 +14,11 @@ fn admins_can_always_sign_in_and_free_space_and_others_within_a_limit() {
     }
     let check =
         |line: &str, expected| assert_eq!(admission(&world.memory, &envelope(line)).unwrap(), expected, "{line}");
+    let hash = "h".repeat(32);
+    let redeem_code = format!("RedeemCode ID {hash} {hash} A {hash} {hash} {hash} 1000 60000");
     for line in [
+        redeem_code.as_str(),
+        "redeem-login-token 100 USER 20 asker=10",
         "sign-in USER 20 password_hash=a",
         "sign-in-with USER 20 totp 100 password_hash=a",
         "guess ID",
@@ -35,6 +39,7 @@ fn admins_can_always_sign_in_and_free_space_and_others_within_a_limit() {
         check(&line.replace("USER", "ben").replace("ID", "2"), Admission::Limited);
     }
     check("issuer idp newcomer 20 admin=true", Admission::Always);
+    check("matrix-service-session 90 ben 20", Admission::Limited);
     check("@ben delete-room den", Admission::Always);
     for line in [
         "send den hello",

@@ -19,7 +19,7 @@ pub(super) const BEGINNING: &[&str] = &[
     "raise-version 5",
     "create-user a",
     "create-user b",
-    "create-user marked",
+    "create-user marked email=m@a.test",
     "@a create-room x public members=b,marked",
     "@marked create-room y group members=a,b",
     "@a upload 1 one",
