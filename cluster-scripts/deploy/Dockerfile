@@ -41,7 +41,9 @@ ENV QUORATE_DATA_DIR=/data QUORATE_CLIENT_ADDR=0.0.0.0:7101 QUORATE_PEER_ADDR=0.
     QUORATE_ENDPOINTS=http://127.0.0.1:7101
 EXPOSE 7101 7201
 # Check liveness rather than readiness, because a node that is waiting for its peers must not be restarted.
+# A node that requires TLS shows that it is alive by refusing the request.
 HEALTHCHECK --interval=10s --timeout=3s --start-period=60s CMD ["bash", "-c", \
-    "exec 3<>/dev/tcp/127.0.0.1/7101 && printf 'GET /livez HTTP/1.0\\r\\n\\r\\n' >&3 && grep -q '^HTTP/1.. 200' <&3"]
+    "exec 3<>/dev/tcp/127.0.0.1/7101 && printf 'GET /livez HTTP/1.0\\r\\n\\r\\n' >&3 && \
+    grep -qE '^HTTP/1.. 200|accepts only TLS' <&3"]
 ENTRYPOINT ["quorate"]
 CMD ["serve"]

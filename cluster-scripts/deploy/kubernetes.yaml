@@ -119,7 +119,7 @@ spec:
             preStop:
               exec:
                 # If this node is the leader, transfer leadership. Then wait, so that the services stop routing to this
-                # pod.
+                # pod. A node that requires TLS refuses this request, and transfers leadership on SIGTERM instead.
                 command:
                   - bash
                   - -c

@@ -4,6 +4,7 @@ Needs PyYAML.
     manifests.py BINARY FOLDER PORT PORT PORT
 """
 
+import contextlib
 import json
 import os
 import pathlib
@@ -11,6 +12,7 @@ import re
 import subprocess
 import sys
 
+import encrypted
 import proxies
 import web
 import yaml
@@ -38,6 +40,9 @@ def main(binary, folder, *ports):
     health = json.loads(re.search(r"^HEALTHCHECK .*? CMD (.*)$", image, re.MULTILINE)[1])
     assert run(health, ports[0], folder) == 0, "the health check fails for a running node"
     assert run(health, web.free_port(), folder) != 0, "the health check passes for a dead node"
+    with contextlib.ExitStack() as running:
+        node = encrypted.Node(folder / "tls", running, "init", "--domain=chat.example.test", "--behind-proxy=127.0.0.1")
+        assert run(health, node.port, folder) == 0, "the health check fails for a node that requires TLS"
 
     parts = yaml.safe_load_all((proxies.DEPLOY / "kubernetes.yaml").read_text())
     pod = next(part for part in parts if part["kind"] == "StatefulSet")["spec"]["template"]["spec"]

@@ -95,7 +95,10 @@ def large_file(user, port):
     """Uploads and downloads a file that exceeds the size limit for other request bodies."""
     content = {"text": "x" * (5 << 20)}
     uri = user.must(port, "POST", "/_matrix/media/v3/upload", content)["content_uri"]
-    assert user.must(port, "GET", uri.replace("mxc://", "/_matrix/client/v1/media/download/")) == content
+    reserved = user.must(port, "POST", "/_matrix/media/v1/create", {})["content_uri"]
+    user.must(port, "PUT", reserved.replace("mxc://", "/_matrix/media/v3/upload/"), content)
+    for file in (uri, reserved):
+        assert user.must(port, "GET", file.replace("mxc://", "/_matrix/client/v1/media/download/")) == content
 
 
 def longest_poll(user, port, since):
