@@ -147,13 +147,13 @@ fn without_defaults(schema: &mut Schema) {
 }
 
 /// Removes Rust's integer formats, which mean nothing to callers. Limits `uint64` to the values that every language
-/// represents exactly.
+/// represents exactly, unless the field has its own maximum.
 fn exact_numbers(schema: &mut Schema) {
     let format = schema.get("format").and_then(Value::as_str).unwrap_or_default();
     if !format.starts_with("uint") {
         return;
     }
-    if format == "uint64" {
+    if format == "uint64" && schema.get("maximum").is_none() {
         schema.insert("maximum".to_owned(), NUMBER_MAX.into());
     }
     schema.remove("format");
@@ -186,4 +186,16 @@ fn absent_not_null(schema: &mut Schema) {
         }
     }
     transform_subschemas(&mut absent_not_null, schema);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_number_keeps_its_own_maximum() {
+        let mut schema = schemars::json_schema!({"format": "uint64", "maximum": 3000});
+        exact_numbers(&mut schema);
+        assert_eq!(schema.get("maximum"), Some(&json!(3000)));
+    }
 }
