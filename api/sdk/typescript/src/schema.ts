@@ -90,7 +90,7 @@ export interface paths {
         };
         /**
          * Read the store's changes, in order
-         * @description For admins and services. To continue, repeat the request with the returned `position`. If `more` is true, further changes are already waiting.
+         * @description For admins and services. To continue, repeat the request with the returned `position`. If `more` is true, further changes may already be waiting.
          */
         get: operations["listChanges"];
         put?: never;
@@ -128,7 +128,7 @@ export interface paths {
         get?: never;
         /**
          * Have a service check messages before they are stored
-         * @description For admins. Changing a check keeps its secret.
+         * @description For admins. Messages of admins and services are not checked. Changing a check keeps its secret.
          */
         put: operations["putCheck"];
         post?: never;
@@ -407,7 +407,7 @@ export interface paths {
         put?: never;
         /**
          * Skip a write in the Raft log that the nodes cannot apply
-         * @description For root. The cluster usually skips a failing write by itself. It waits for this request only if a client may have been told that the write succeeded.
+         * @description For root. The cluster usually skips a failing write by itself. It waits for this request if, for example, a client may have been told that the write succeeded.
          */
         post: operations["skipCommand"];
         delete?: never;
@@ -444,7 +444,7 @@ export interface paths {
         put?: never;
         /**
          * Transfer leadership
-         * @description The node in `to` becomes the leader. Without `to`, the most up-to-date voting node is chosen. Responds once that node leads.
+         * @description The node in `to` becomes the leader. Without `to`, another voting node is chosen. Responds once that node leads.
          */
         post: operations["transferLeadership"];
         delete?: never;
@@ -813,7 +813,7 @@ export interface paths {
         put?: never;
         /**
          * Create a link that needs no token
-         * @description The link is valid on every node for 15 minutes, as long as the caller may read the file.
+         * @description The link is valid on every node for up to 15 minutes, as long as the caller may read the file.
          */
         post: operations["linkFile"];
         delete?: never;
@@ -906,7 +906,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * List the caller's invite links that still work
+         * List the caller's open invite links
          * @description Newest first. Admins get everybody's.
          */
         get: operations["listInviteLinks"];
@@ -953,7 +953,7 @@ export interface paths {
         put?: never;
         /**
          * Send an invite link by e-mail
-         * @description Admins get `already_exists` if the person already has an account, for example one with this confirmed address. Other callers do not learn whether the address has an account.
+         * @description Admins get `already_exists` if the address is taken, for example because a user has confirmed it. Other callers do not learn whether the address has an account.
          */
         post: operations["mailInviteLink"];
         delete?: never;
@@ -1011,7 +1011,7 @@ export interface paths {
         };
         /**
          * List imported people who cannot sign in
-         * @description For admins and root. Returns up to 4000 people, and leaves out those who have an open invitation.
+         * @description For admins and root. Returns up to 4000 people, and leaves out those with an admin's open invitation.
          */
         get: operations["listWaitingPeople"];
         put?: never;
@@ -1885,7 +1885,7 @@ export interface paths {
         };
         /**
          * Show the presence of users
-         * @description Leaves out unknown users, and users who have blocked the caller.
+         * @description Leaves out unknown users and, except for admins, users who have blocked the caller.
          */
         get: operations["getPresence"];
         /**
@@ -2148,7 +2148,7 @@ export interface paths {
         get?: never;
         /**
          * Archive a room
-         * @description For its owners and for admins. Nobody can write in an archived room.
+         * @description For its owners and for admins. Nobody can write in an archived room. A direct room cannot be archived.
          */
         put: operations["archiveRoom"];
         post?: never;
@@ -2186,7 +2186,7 @@ export interface paths {
         get?: never;
         /**
          * Ban a user from a room
-         * @description Owners and moderators may ban non-members and ordinary members. A banned user can neither read nor write in the room, even if it is public. A ban does not stop an admin.
+         * @description Owners and moderators may ban non-members and ordinary members, except in a direct room. In a room that a Matrix client created, power levels decide. A banned user can neither read nor write in the room, even if it is public. A ban does not stop an admin.
          */
         put: operations["ban"];
         post?: never;
@@ -2417,7 +2417,7 @@ export interface paths {
         get?: never;
         /**
          * Add a member, or change a member's role
-         * @description If `role` is omitted, a new member gets `member` and an existing member keeps their role. If the policy does not let the caller add members, the user is invited instead (202).
+         * @description If `role` is omitted, a member keeps their role. A new one gets `member`, or the role of their power level in a room that a Matrix client created. The user is only invited (202) if the policy or such a room requires it.
          */
         put: operations["putMember"];
         post?: never;
@@ -2505,14 +2505,14 @@ export interface paths {
         post?: never;
         /**
          * Redact a message
-         * @description Removes the message's content and earlier texts, but keeps its sequence number. Allowed for the sender, the room's owners and moderators, root and admins. In a direct room, members can redact only their own messages.
+         * @description Removes the message's content and earlier texts, but keeps its sequence number. Allowed for the sender, the room's owners and moderators, root and admins. In a direct room, members can redact only their own messages. In a room that a Matrix client created, power levels decide.
          */
         delete: operations["redactMessage"];
         options?: never;
         head?: never;
         /**
          * Edit a message, or finish a streaming one
-         * @description Allowed for the sender, root and admins. After an edit, the earlier text can still be read.
+         * @description Allowed for the sender, root and admins. The earlier text can still be read, unless the message was still streaming.
          */
         patch: operations["editMessage"];
         trace?: never;
@@ -2574,7 +2574,7 @@ export interface paths {
         post?: never;
         /**
          * Remove the previews of a message's links
-         * @description For those who may redact the message. Editing the message does not bring the previews back.
+         * @description For those who may redact the message. Editing the text does not bring the previews back.
          */
         delete: operations["removeLinkPreviews"];
         options?: never;
@@ -2615,7 +2615,7 @@ export interface paths {
         post?: never;
         /**
          * Remove a reaction
-         * @description Removes the caller's reaction. Owners and moderators may remove another user's reaction, except in a direct room.
+         * @description Removes the caller's reaction. Owners and moderators may remove another user's reaction, except in a direct room. In a room that a Matrix client created, power levels decide.
          */
         delete: operations["unreact"];
         options?: never;
@@ -2685,7 +2685,7 @@ export interface paths {
         put?: never;
         /**
          * Ask the writer of a streaming message to stop
-         * @description The response to the writer's next append has `stop: true`. Does nothing if the message is not streaming.
+         * @description The writer learns of it from `stop: true` in the response to an append. Does nothing if the message is not streaming.
          */
         post: operations["stopStreaming"];
         delete?: never;
@@ -2785,7 +2785,7 @@ export interface paths {
         };
         /**
          * List a room's reports
-         * @description For the room's owners and moderators, and for admins. The list does not say who made a report. Reports about the caller's own messages are left out.
+         * @description For the room's owners and moderators, and for admins. The list does not say who made a report. Only admins see reports about their own messages.
          */
         get: operations["listRoomReports"];
         put?: never;
@@ -2902,7 +2902,7 @@ export interface paths {
         };
         /**
          * Read a thread
-         * @description Returns the message with this seq and its replies, oldest first.
+         * @description Returns the message with this seq and its replies, oldest first, or 404 if it has none.
          */
         get: operations["getThread"];
         put?: never;
@@ -2923,7 +2923,7 @@ export interface paths {
         get?: never;
         /**
          * Follow a thread
-         * @description Its replies then notify the caller and count in `thread_unread`. You can follow a message that has no replies yet.
+         * @description Its replies then count in `thread_unread`, and notify the caller unless notifications are off. You can follow a message that has no replies yet.
          */
         put: operations["followThread"];
         post?: never;
@@ -3767,7 +3767,10 @@ export interface components {
         Appended: {
             /** @description The number of bytes that are stored on a majority of the nodes. */
             committed: number;
-            /** @description The number of bytes that this node has. It is the `offset` of the next append, and may be less than was sent. */
+            /**
+             * @description The number of bytes that this node has accepted. It is the `offset` of the next append, and may be less than was
+             *     sent.
+             */
             received: number;
             /** @description Whether somebody has asked the writer to finish the message. */
             stop: boolean;
@@ -3924,14 +3927,14 @@ export interface components {
             data: unknown;
             /** @description The kind of change, such as `message`. Later versions may add more. */
             event: string;
-            /** @description Whether the content has since been deleted. If so, `data` is `{}`. */
+            /** @description Whether the content has since been deleted or hidden from the reader. If so, `data` is `{}`. */
             gone?: boolean;
             position: components["schemas"]["Position"];
-            /** @description The room of the change. Absent for changes outside rooms. */
+            /** @description The room of the change. Absent outside rooms, and may be absent if `gone` is true. */
             room?: components["schemas"]["Name"];
         };
         /**
-         * @description A human-readable reason: 1 to 1024 bytes without control characters.
+         * @description A human-readable reason: up to 1024 bytes without control characters.
          * @example the mail server is down
          */
         BusReason: string;
@@ -3981,7 +3984,7 @@ export interface components {
         ChangeKind: "add" | "replace" | "remove";
         ChangePage: {
             changes: components["schemas"]["BusChange"][];
-            /** @description Whether more changes are already available. */
+            /** @description Whether more changes may already be available. */
             more: boolean;
             /** @description The position to pass to the next request. */
             position: components["schemas"]["Position"];
@@ -4119,12 +4122,12 @@ export interface components {
             data: unknown;
             /** @description The kind of change, such as `message`. Later versions may add more. */
             event: string;
-            /** @description Whether the content has since been deleted. If so, `data` is `{}`. */
+            /** @description Whether the content has since been deleted or hidden from the reader. If so, `data` is `{}`. */
             gone?: boolean;
             position: components["schemas"]["Position"];
             /** @description The reason for the last failure. */
             reason?: string;
-            /** @description The room of the change. Absent for changes outside rooms. */
+            /** @description The room of the change. Absent outside rooms, and may be absent if `gone` is true. */
             room?: components["schemas"]["Name"];
         };
         DeadList: {
@@ -4143,11 +4146,11 @@ export interface components {
             /** @enum {string} */
             kind: "room" | "user";
             name: components["schemas"]["Name"];
-            /** @description The name under which the room comes back, if its creator is erased and the policy has `strict_deletion`. */
+            /** @description The name under which the room comes back, if `strict_deletion` renames it because its creator is erased. */
             new_name?: string;
             /** @description The room's title, or the user's display name. */
             title?: string;
-            /** @description When the deletion becomes final. */
+            /** @description When the deletion becomes final. Low disk space can make it final earlier. */
             until: components["schemas"]["Time"];
         };
         DeletionList: {
@@ -4172,12 +4175,12 @@ export interface components {
             data: unknown;
             /** @description The kind of change, such as `message`. Later versions may add more. */
             event: string;
-            /** @description Whether the content has since been deleted. If so, `data` is `{}`. */
+            /** @description Whether the content has since been deleted or hidden from the reader. If so, `data` is `{}`. */
             gone?: boolean;
             /** @description The id for `ack` and `nack`. Each attempt has a new one. */
             id: components["schemas"]["DeliveryId"];
             position: components["schemas"]["Position"];
-            /** @description The room of the change. Absent for changes outside rooms. */
+            /** @description The room of the change. Absent outside rooms, and may be absent if `gone` is true. */
             room?: components["schemas"]["Name"];
         };
         /**
@@ -4316,7 +4319,7 @@ export interface components {
             password: boolean;
             /** @description The number of unused recovery codes. */
             recovery_codes: number;
-            /** @description Whether the user must present a second factor to use their admin rights. */
+            /** @description Whether the user is an admin whose password alone gives no admin rights. */
             required: boolean;
             /** @description Whether the user has an authenticator app. */
             totp: boolean;
@@ -4389,7 +4392,7 @@ export interface components {
             name?: string;
             /** @description True in a message whose file was deleted. Only `id` then has a meaning. */
             removed?: boolean;
-            /** @description The media type, which the node detects from the first bytes. */
+            /** @description The media type, which the node detects from the first bytes and, for office documents, the name. */
             type: string;
             /** @description The displayed width in pixels, if the file is a picture. */
             width?: number;
@@ -4475,7 +4478,7 @@ export interface components {
             /** @description The number of stored dead letters (changes whose delivery failed too often). */
             dead: number;
             delivered: number;
-            /** @description The number of dead letters that were discarded because there were too many. */
+            /** @description The number of dead letters that were discarded, usually because there were too many. */
             dropped: number;
             events?: string[];
             group: components["schemas"]["Name"];
@@ -4538,7 +4541,7 @@ export interface components {
             /** @description The number of stored dead letters (changes whose delivery failed too often). */
             dead: number;
             delivered: number;
-            /** @description The number of dead letters that were discarded because there were too many. */
+            /** @description The number of dead letters that were discarded, usually because there were too many. */
             dropped: number;
             events?: string[];
             hook: components["schemas"]["Name"];
@@ -4571,7 +4574,7 @@ export interface components {
         HookDeliveryState: "pending" | "failed" | "delivered";
         HookEvent: {
             data: unknown;
-            /** @description Whether the content has since been deleted. If so, `data` is `{}`. */
+            /** @description Whether the content has since been deleted or hidden from the reader. If so, `data` is `{}`. */
             gone?: boolean;
             position: components["schemas"]["Position"];
             room?: components["schemas"]["Name"];
@@ -4596,7 +4599,7 @@ export interface components {
             /** @description The number of stored dead letters (changes whose delivery failed too often). */
             dead: number;
             delivered: number;
-            /** @description The number of dead letters that were discarded because there were too many. */
+            /** @description The number of dead letters that were discarded, usually because there were too many. */
             dropped: number;
             events?: string[];
             hook: components["schemas"]["Name"];
@@ -4645,7 +4648,10 @@ export interface components {
         };
         Incoming: {
             name: components["schemas"]["Name"];
-            /** @description The member in whose name messages are posted. Absent if that user was deleted. */
+            /**
+             * @description The member in whose name messages are posted. Absent if that user was deleted, or if the admin who named them
+             *     is no longer an admin.
+             */
             sender?: components["schemas"]["Name"];
         };
         IncomingList: {
@@ -4693,7 +4699,7 @@ export interface components {
         InvitationList: {
             invitations: components["schemas"]["Invitation"][];
         };
-        /** @description An invite link that still works. Its token is not included. */
+        /** @description An invite link that is not expired, used up or revoked. Its token is not included. */
         InviteLink: {
             /** @description The user who made it, or `root`. */
             by: string;
@@ -4725,7 +4731,7 @@ export interface components {
         InvitePolicy: {
             /** @description Whether everybody but guests may invite. */
             all_users: boolean;
-            /** @description The rooms that new people join. Bots, guests and imported people do not. */
+            /** @description The rooms that new people join. Bots, services, guests and imported people do not. */
             default_rooms: string[];
             /** @description The users who may invite even without `all_users`. */
             inviters: string[];
@@ -4737,8 +4743,8 @@ export interface components {
             /** @description The e-mail address to which the link was sent. */
             email?: string;
             /**
-             * @description Whether the invited address already has an account in use. If so, its owner signs in and accepts the link
-             *     instead of signing up.
+             * @description Whether the invited address already has an account that prevents a sign-up. A signed-in user can still accept
+             *     the link.
              */
             has_account: boolean;
             password_chars_min: number;
@@ -4970,8 +4976,8 @@ export interface components {
         };
         Member: {
             /**
-             * @description Present if the user was only invited, because the policy does not let the caller add members. The user is not a
-             *     member yet, so the time, the sequence number and the revision are 0.
+             * @description Present if the user was only invited. The user is not a member yet, so the time, the sequence number and the
+             *     revision are 0.
              */
             invited?: boolean;
             joined_at: components["schemas"]["Time"];
@@ -5017,7 +5023,7 @@ export interface components {
         };
         /** @description The members of a room that the requested names refer to. */
         MentionLookup: {
-            /** @description The members of the groups who are not in the room. */
+            /** @description The members of the groups who are not in the room. Empty unless the caller may list all users. */
             absent: string[];
             /** @description Whether users are notified when an edit adds a mention of them. That needs cluster version 6. */
             edits_notify: boolean;
@@ -5117,7 +5123,7 @@ export interface components {
             members: number;
             /** @description The number of those members who have read the message. */
             read: number;
-            /** @description `read` or `delivered` once that is true for all other members, and otherwise `committed`. */
+            /** @description `read` or `delivered` once that is true for all other members. Otherwise, or if there are none, `committed`. */
             status: string;
         };
         /**
@@ -5207,7 +5213,7 @@ export interface components {
         };
         /** @description The duration and reason of a ban. In Rust, start from `Default::default()`, because later versions may add fields. */
         NewBan: {
-            /** @description The reason for the ban, which the banned user can read too. */
+            /** @description The reason for the ban, which the banned user can usually read too. */
             reason?: components["schemas"]["Title"];
             /** @description The time at which the ban ends. If absent, the ban is permanent. */
             until?: components["schemas"]["GivenTime"];
@@ -5228,7 +5234,7 @@ export interface components {
             on_failure: components["schemas"]["OnFailure"];
             /** @description The only room to check. If absent, all rooms are checked. */
             room?: components["schemas"]["Name"];
-            /** @description How long a send waits for the check. The default is 1000. */
+            /** @description How long a send waits for the check, at most 3000. The default is 1000. */
             timeout_ms?: number;
             url: components["schemas"]["HookUrl"];
         };
@@ -5392,7 +5398,7 @@ export interface components {
         NewSignal: {
             /** @description Any JSON of up to 16 KiB. */
             data?: unknown;
-            /** @description The only member who gets the signal. If absent, all members do. */
+            /** @description The only member who gets the signal. If absent, it is for all members. Required above 1000 members. */
             to?: components["schemas"]["Name"];
             /** @description A name that the app chooses. */
             type: components["schemas"]["Kind"];
@@ -5445,7 +5451,7 @@ export interface components {
         /** @description Any frame that a node can send. */
         NodeFrame: components["schemas"]["SocketNews"] | components["schemas"]["SocketAppended"];
         NodeHash: {
-            /** @description Whether this node's hash differs from the one that most nodes have. */
+            /** @description Whether this node's hash differs from the majority's or, if there is no majority, from any voter's. */
             differs: boolean;
             /** @description The reason why the node returned no hash. */
             error?: string;
@@ -5461,7 +5467,8 @@ export interface components {
         /** @description An empty JSON object. */
         Nothing: Record<string, never>;
         /**
-         * @description The messages that trigger a notification. `mentions` also includes all messages in direct rooms.
+         * @description The messages that trigger a notification. `mentions` also includes direct rooms, followed threads and calls that
+         *     ring.
          * @enum {string}
          */
         NotificationLevel: "all" | "mentions" | "nothing";
@@ -5598,7 +5605,7 @@ export interface components {
             issuer_passwords: boolean;
             /** @description The number of characters in the shortest new password. */
             password_chars_min: number;
-            /** @description The preset that has these values. It is absent if a value was changed. */
+            /** @description The preset that has these rights and rules for passwords, if there is one. */
             preset?: components["schemas"]["Preset"];
             /** @description Whether a node that has had no leader for 8 s refuses the reads of users, and ends its streams. */
             require_leader?: boolean;
@@ -5660,7 +5667,7 @@ export interface components {
             presence: components["schemas"]["Presence"][];
         };
         /**
-         * @description `online`: The user has a feed of events open, or had one open within the last minute. `away`: The user has set their state to away.
+         * @description `online`: The user has a feed of events open, or had one open within the last minute. `away`: The user has set their state to away, or their Matrix clients are idle.
          * @enum {string}
          */
         PresenceState: "offline" | "online" | "away";
@@ -5747,8 +5754,9 @@ export interface components {
              */
             at_least_once?: boolean;
             /**
-             * @description Whether `url` belongs to one user at a time, as a phone's does. The device is then paused when another user
-             *     registers the same URL. Devices with `web_push` or `phone` are always exclusive.
+             * @description Whether `url` belongs to one user at a time, as a phone's does. The policy's `strict_grants` turns it on. The
+             *     device is then paused when another user registers the same URL. Devices with `web_push` or `phone` are always
+             *     exclusive.
              */
             exclusive?: boolean;
             phone?: components["schemas"]["Phone"];
@@ -5918,7 +5926,7 @@ export interface components {
         };
         Record: {
             collection: components["schemas"]["Name"];
-            /** @description The time until the record expires. Absent if it has no ttl. */
+            /** @description The time until the record expires. Absent if it has no ttl, and in the change feed. */
             expires_in_ms?: number;
             key: components["schemas"]["RecordKey"];
             rev: components["schemas"]["Rev"];
@@ -5966,7 +5974,7 @@ export interface components {
             done: boolean;
             /** @description The number of messages redacted so far. */
             redacted: number;
-            /** @description The sender's name. Absent if the user was deleted, or the policy hides the user from the caller. */
+            /** @description The sender's name. Absent for root, a deleted user, or one whom the policy hides from the caller. */
             sender?: components["schemas"]["Name"];
             sender_id: number;
         };
@@ -5987,7 +5995,10 @@ export interface components {
         Report: {
             at: components["schemas"]["Time"];
             by: string;
-            /** @description The message as it was when it was reported. Absent for reports from before cluster version 5. */
+            /**
+             * @description The message as it was when it was reported. Deleting the message can redact this copy too. Absent for reports
+             *     from before cluster version 5.
+             */
             copy?: components["schemas"]["Message"];
             /** @description True if a moderator has taken the report off the room's list. */
             dismissed?: boolean;
@@ -6099,7 +6110,7 @@ export interface components {
              */
             hide_history?: boolean;
             id: number;
-            /** @description The rule for joining the room. If absent, anyone may join a public room. */
+            /** @description The rule for joining the room. If absent, a public room is `open` and others are `invite`. */
             join?: components["schemas"]["Join"];
             kind: components["schemas"]["RoomKind"];
             last_seq: components["schemas"]["Seq"];
@@ -6108,9 +6119,12 @@ export interface components {
             retention?: components["schemas"]["Retention"];
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
-            /** @description Who may send and edit messages. If absent, all who may read the room. */
+            /**
+             * @description Who may send and edit messages. If absent, all who may read the room. Matrix's power levels can restrict it
+             *     further.
+             */
             send?: components["schemas"]["Senders"];
-            /** @description The time that a user must wait between two messages. It is absent unless the room is in slow mode. */
+            /** @description The time that an ordinary user must wait between two messages. It is absent unless the room is in slow mode. */
             slow_ms?: number;
             title?: components["schemas"]["Title"];
         };
@@ -6167,7 +6181,7 @@ export interface components {
             join?: components["schemas"]["Join"] | null;
             retention?: components["schemas"]["RetentionPatch"] | null;
             send?: components["schemas"]["Senders"] | null;
-            /** @description The time that a user must wait between two messages, at most a day. 0 or null turns slow mode off. */
+            /** @description The time that an ordinary user must wait between two messages, at most a day. 0 or null turns slow mode off. */
             slow_ms?: number | null;
             title?: components["schemas"]["Title"] | null;
         };
@@ -6179,7 +6193,7 @@ export interface components {
         /** @description A report as a room's moderators see it. It does not name the reporter. */
         RoomReport: {
             at: components["schemas"]["Time"];
-            /** @description The message as it was when it was reported. */
+            /** @description The message as it was when it was reported. Deleting the message can redact this copy too. */
             copy: components["schemas"]["Message"];
             /** @description The message in its current state. Absent if it no longer exists. */
             message?: components["schemas"]["Message"];
@@ -6276,7 +6290,7 @@ export interface components {
         /** @description A new session. Its token is not shown again. */
         Session: {
             expires_at: string;
-            /** @description The session's id, with which another session can end it. Older nodes do not send it. */
+            /** @description The session's id, with which another session can end it. Absent after an extension, and from older nodes. */
             session?: number;
             token: string;
             user: string;
@@ -6396,7 +6410,10 @@ export interface components {
             /** @description The number of bytes that are stored on a majority of the nodes. */
             committed: number;
             id: string;
-            /** @description The number of bytes that this node has. It is the `offset` of the next append, and may be less than was sent. */
+            /**
+             * @description The number of bytes that this node has accepted. It is the `offset` of the next append, and may be less than was
+             *     sent.
+             */
             received: number;
             /** @description Whether somebody has asked the writer to finish the message. */
             stop: boolean;
@@ -6512,7 +6529,7 @@ export interface components {
              */
             hide_history?: boolean;
             id: number;
-            /** @description The rule for joining the room. If absent, anyone may join a public room. */
+            /** @description The rule for joining the room. If absent, a public room is `open` and others are `invite`. */
             join?: components["schemas"]["Join"];
             /** @description The seq of the room's newest message at the time when the caller joined. */
             joined_seq: components["schemas"]["Seq"];
@@ -6542,9 +6559,12 @@ export interface components {
             /** @description The caller's role in the room. */
             role: components["schemas"]["Role"];
             room: components["schemas"]["Name"];
-            /** @description Who may send and edit messages. If absent, all who may read the room. */
+            /**
+             * @description Who may send and edit messages. If absent, all who may read the room. Matrix's power levels can restrict it
+             *     further.
+             */
             send?: components["schemas"]["Senders"];
-            /** @description The time that a user must wait between two messages. It is absent unless the room is in slow mode. */
+            /** @description The time that an ordinary user must wait between two messages. It is absent unless the room is in slow mode. */
             slow_ms?: number;
             /**
              * @description The number of replies that mention the caller and are unread in their thread, counted up to 100.
@@ -6675,7 +6695,7 @@ export interface components {
         };
         /** @description A request to transfer leadership. */
         Transfer: {
-            /** @description The id of the new leader. If absent, the voter with the most up-to-date log is chosen. */
+            /** @description The id of the new leader. If absent, the leader chooses another voter. */
             to?: components["schemas"]["NodeId"];
         };
         /** @description A transaction. If all conditions hold, the operations in `then` run; otherwise those in `else`. */
@@ -6859,7 +6879,7 @@ export interface components {
     };
     responses: never;
     parameters: {
-        /** @description Makes retries safe. For 24 hours, the same caller with the same key gets the first request's result. */
+        /** @description Makes retries safe. For 24 hours, a caller who repeats a request with the same key gets the first one's outcome. */
         "header-Idempotency-Key": string;
         /** @description `NAME;token=N`: apply the write only if this lock is held with this token. The name is percent-encoded. */
         "header-If-Lock": string;
@@ -7047,7 +7067,7 @@ export interface components {
         "query-name": string[];
         /** @description The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes. */
         "query-name-of-a-file": string;
-        /** @description A member, a group of users, or `here` for the members who are online. Letter case is ignored. May be repeated. */
+        /** @description A member, a group of users, or `here` for the members who are online. Letter case is ignored. May be repeated. Above 10,000 members, `here` is unknown and a member's name must be exact. */
         "query-name-of-lookUpMentions": string[];
         /** @description The order of the results. `best` prefers short messages and messages that contain the words often. Without words, the order is always `newest`. */
         "query-order": "best" | "newest";
@@ -11466,7 +11486,7 @@ export interface operations {
             query?: {
                 /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
                 level?: components["parameters"]["query-level"];
-                /** @description A member, a group of users, or `here` for the members who are online. Letter case is ignored. May be repeated. */
+                /** @description A member, a group of users, or `here` for the members who are online. Letter case is ignored. May be repeated. Above 10,000 members, `here` is unknown and a member's name must be exact. */
                 name?: components["parameters"]["query-name-of-lookUpMentions"];
             };
             header?: never;
