@@ -238,7 +238,7 @@ def test_a_query_of_more_than_64_mib_of_keys_is_refused(ada, url):
 
 
 @long
-def test_a_deleted_user_leaves_500_rooms_in_a_step(ada, bob):
+def test_a_deleted_user_of_many_rooms_leaves_50_in_a_step(ada, bob):
     for _ in range(501):
         ada.add(ada.matrix.create_room(), bob)
     since = bob.sync(limit=1)["next_batch"]
@@ -248,7 +248,7 @@ def test_a_deleted_user_leaves_500_rooms_in_a_step(ada, bob):
     assert {(event["state_key"], event["content"]["membership"]) for event in leaves} == {(ada.id, "leave")}
     # An event's id has its room and then its revision.
     revisions = Counter(re.findall(r"\d+", event["event_id"])[1] for event in leaves)
-    assert sorted(revisions.values()) == [1, 500]
+    assert sorted(revisions.values()) == [1] + [50] * 10
 
 
 @long
