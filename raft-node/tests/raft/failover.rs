@@ -64,6 +64,11 @@ async fn a_leader_that_a_majority_has_lost_is_replaced_at_once() {
     write(&cluster, other, "other").await;
     let new = vote(&cluster, one).await;
     assert_eq!((new.term, new.committed), (old.term + 1, true));
+    // A voter that asks late must choose the same candidate, however long its own log is.
+    let winner = &cluster.nodes[new.leader as usize - 1].core;
+    let answer = winner.answer_lost_leader(old, Duration::ZERO).await;
+    assert!(answer.lost);
+    assert_eq!(answer.last_log_id.map(|id| id.term), Some(new.term));
     // The old leader was running all along. Once reconnected, it learns that it has been replaced.
     cluster.network.heal(old.leader, one);
     cluster.network.heal(old.leader, other);

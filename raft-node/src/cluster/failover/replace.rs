@@ -62,6 +62,29 @@ impl<S: StateStore> NodeCore<S> {
     /// Answers another voter that asks whether this node also considers `leader` dead. The leader is identified by its
     /// Raft vote (term and node id).
     pub async fn answer_lost_leader(&self, leader: Vote, within: Duration) -> LostLeaderReply {
+        // A candidate does not wait for its Raft core, which is busy storing the vote.
+        if let Some(answer) = self.answer_as_candidate(leader) {
+            return answer;
+        }
+        let answer = self.answer_as_voter(leader, within).await;
+        self.answer_as_candidate(leader).unwrap_or(answer)
+    }
+
+    /// A node that already campaigns to replace `leader` reports a log id of its new term, so the asker chooses it. Of
+    /// five voters, the other three could otherwise choose a second candidate, whose vote would depose the first.
+    fn answer_as_candidate(&self, leader: Vote) -> Option<LostLeaderReply> {
+        let term = leader.term.checked_add(1)?;
+        self.failover.is_failover(term).then_some(LostLeaderReply {
+            lost: true,
+            last_log_id: Some(LogId {
+                term,
+                leader: self.book.id,
+                index: 0,
+            }),
+        })
+    }
+
+    async fn answer_as_voter(&self, leader: Vote, within: Duration) -> LostLeaderReply {
         let not_lost = LostLeaderReply {
             lost: false,
             last_log_id: None,
