@@ -71,7 +71,7 @@ test("a team moves in from Slack, and the leader is killed on the way", LONG, as
   await admin.getByRole("link", { name: "E-mail" }).click();
   await admin.getByLabel("Encryption").selectOption("none");
   await submit(admin, { "SMTP server": "127.0.0.1", Port: String(mailbox.port), Sender: addressOf("chat") });
-  await admin.getByText("Saved").waitFor();
+  await admin.getByText("Saved. Send a test mail").waitFor();
 
   await writeExport(join(cluster.directory, "export"));
   await cluster.run("import", "slack", "export");

@@ -409,7 +409,7 @@ mod tests {
         assert_eq!((&etcd["work"], &etcd["system"]), (&"write-64".into(), &"etcd".into()));
         assert_eq!(etcd["medians"]["per_second"], 4500.0);
         assert_eq!(etcd["rounds"].as_array().expect("a list").len(), 3);
-        assert_eq!(json["targets"].as_array().expect("a list").len(), 24);
+        assert_eq!(json["targets"].as_array().expect("a list").len(), 30);
         assert_eq!(json["silent_leader"][0]["median_ms"], 1200.0);
         assert_eq!(json["settings"]["value_bytes"], 256);
         assert_eq!(json["left_out"][0], left_out[0]);
