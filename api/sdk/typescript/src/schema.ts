@@ -787,7 +787,7 @@ export interface paths {
         };
         /**
          * Download a file, a range of it, or a scaled-down picture
-         * @description Allowed for the uploader, admins, and readers of a message with this file. Whoever may see a user can also download that user's avatar.
+         * @description Allowed for the uploader, admins, and readers of a message with this file. All who may see a user can also download that user's avatar.
          */
         get: operations["getFile"];
         put?: never;

@@ -74,7 +74,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "Download a file, a range of it, or a scaled-down picture",
             )
             .description(
-                "Allowed for the uploader, admins, and readers of a message with this file. Whoever may see a \
+                "Allowed for the uploader, admins, and readers of a message with this file. All who may see a \
                  user can also download that user's avatar.",
             )
             .segment::<wire::schema::FileId>("file", ID)
