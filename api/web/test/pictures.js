@@ -1,11 +1,14 @@
 // Draws the pictures of the page in docs/pictures: QUORATE_BIN=… node test/pictures.js
 // Use the optimised build, and the fonts Inter, Noto Sans CJK and Noto Color Emoji.
 
+import { setTimeout } from "node:timers/promises";
 import { openPage, startBrowser, until } from "./browser.js";
 import { Chat, startCluster } from "./client.js";
 import { startPageProxy } from "./page-proxy.js";
 
 const PASSWORD = "correct horse";
+// Leaves CPU time for the browser.
+const SEND_PAUSE_MS = 25;
 const proxy = await startPageProxy();
 const cluster = await startCluster({ settings: ["--cors-origin", proxy.url] });
 const browser = await startBrowser();
@@ -134,6 +137,7 @@ try {
   const sending = (async () => {
     for (let count = 0; !isOver; count += 1) {
       await tea.send(`${count}`);
+      await setTimeout(SEND_PAUSE_MS);
     }
   })();
   await until(async () => (await admin.locator("polyline").getAttribute("points"))?.split(" ").length > 12, "a line");
