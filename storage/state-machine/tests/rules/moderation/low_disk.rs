@@ -14,7 +14,8 @@ fn admins_can_always_sign_in_and_free_space_and_others_within_a_limit() {
     }
     let check =
         |line: &str, expected| assert_eq!(admission(&world.memory, &envelope(line)).unwrap(), expected, "{line}");
-    let hash = "h".repeat(32);
+    // With the byte for its length, this text is encoded like a hash.
+    let hash = "h".repeat(31);
     let redeem_code = format!("RedeemCode ID {hash} {hash} A {hash} {hash} {hash} 1000 60000");
     for line in [
         redeem_code.as_str(),
