@@ -27,7 +27,7 @@ use crate::random::Entry;
 use crate::world::{World, root};
 
 /// The newest cluster version whose rules are final. The hashes up to and including this version must never change.
-const RELEASED: u32 = 5;
+const RELEASED: u32 = 6;
 
 const WHAT_TO_DO: &str = "
 The same log now produces a different state, so nodes of two builds would differ during an upgrade.
