@@ -11,9 +11,13 @@ async fn get(node: &Node, path: &str) -> Value {
 
 /// Reads one of ann's lists in pages of one item, and returns the texts.
 async fn texts(node: &Node, list: &str, only_unread: bool) -> Vec<Value> {
+    texts_of_pages(node, list, &format!("limit=1&unread={only_unread}")).await
+}
+
+async fn texts_of_pages(node: &Node, list: &str, query: &str) -> Vec<Value> {
     let (mut texts, mut cursor) = (Vec::new(), String::new());
     loop {
-        let page = get(node, &format!("/v1/me/{list}?limit=1&unread={only_unread}{cursor}")).await;
+        let page = get(node, &format!("/v1/me/{list}?{query}{cursor}")).await;
         let items = page[list].as_array().unwrap();
         texts.extend(items.iter().map(|item| item["message"]["text"].clone()));
         match page["next_cursor"].as_str() {
@@ -50,6 +54,30 @@ async fn the_lists_merge_all_rooms_and_keep_what_is_read() {
         node.send_empty("DELETE", path, &[]).await.expect(204);
     }
     assert_eq!(texts(&node, "mentions", false).await, ["a"]);
+}
+
+#[tokio::test]
+async fn old_followed_threads_are_listed_behind_many_others() {
+    let node = Node::with_fixtures().await;
+    let room = json!({"room": "tea", "kind": "group", "members": ["ann"]});
+    node.post("/v1/rooms", room).await.expect(201);
+    let (mut roots, mut replies, mut expected) = (Vec::new(), Vec::new(), Vec::new());
+    for seq in 1..=500_u64 {
+        let (text, mut reply) = (json!(seq.to_string()), json!({"text": "a", "thread": seq}));
+        roots.push(json!({"text": text}));
+        // The gap is longer than what one page searches.
+        if !(10..300).contains(&seq) {
+            reply["mentions"] = json!(["ann"]);
+            expected.insert(0, text);
+        }
+        replies.push(reply);
+    }
+    for messages in [roots, replies] {
+        node.post("/v1/rooms/tea/messages/batch", json!({"messages": messages}))
+            .await
+            .expect(201);
+    }
+    assert_eq!(texts_of_pages(&node, "threads", "limit=50").await, expected);
 }
 
 #[tokio::test]

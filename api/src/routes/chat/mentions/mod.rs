@@ -48,7 +48,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::LIST_FOLLOWED_THREADS, "List the threads that the caller follows")
-                .description("Sorted by the latest reply, newest first.")
+                .description(
+                    "Sorted by the latest reply, newest first. Continue while there is a `next_cursor`, even if a \
+                     page is not full. `unread=true` lists the threads that count in `thread_unread`.",
+                )
                 .list()
                 .query(&[UNREAD]),
             threads,

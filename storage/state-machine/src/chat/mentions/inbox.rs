@@ -9,7 +9,7 @@ use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::chat::history::search;
 use crate::chat::receipts::ReadState;
-use crate::chat::threads::{self, Thread};
+use crate::chat::threads::{self, THREADS_COUNTED_MAX, Thread};
 use crate::engine::prelude::*;
 use crate::entity::Message;
 
@@ -79,7 +79,8 @@ impl TypedQuery for ListMentions {
     }
 }
 
-/// Lists the threads that the caller follows, those with the newest replies first.
+/// Lists the threads that the caller follows, those with the newest replies first. A page may be short although more
+/// follow.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListFollowed(pub Selection);
 
@@ -96,7 +97,7 @@ impl TypedQuery for ListFollowed {
 
     fn answer(&mut self, state: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         let (read, who, selection) = (&state.read, &state.who, self.0);
-        let find = |joined: &JoinedRoom, _: Seq| -> Result<BTreeMap<Seq, Seq>, Fatal> {
+        let find = |joined: &JoinedRoom, end: Seq| -> Result<BTreeMap<Seq, Option<Seq>>, Fatal> {
             let (room, mut by_last_reply) = (joined.id, BTreeMap::new());
             let followed: BTreeSet<Seq> = match selection.only_unread {
                 true => threads::unread_replies(read, room, &joined.member)?
@@ -104,15 +105,30 @@ impl TypedQuery for ListFollowed {
                     .collect(),
                 false => threads::followed(read, room, who.id)?,
             };
+            if !selection.only_unread && followed.len() >= THREADS_COUNTED_MAX {
+                // The user may follow more, so search the room's next threads. The last of them take up places on the
+                // page even if they are not followed. So the page ends before the threads that were not searched.
+                let (user, searched) = (who.id, THREADS_COUNTED_MAX + selection.limit as usize + 1);
+                let next = threads::latest(&read.within(&joined.history), room, end, searched)?;
+                for (index, (last, thread)) in next.into_iter().enumerate() {
+                    let listed = read.row(at::Follow { room, user, thread })?.map(|_| thread);
+                    if listed.is_some() || index >= THREADS_COUNTED_MAX {
+                        by_last_reply.insert(last, listed);
+                    }
+                }
+            }
             for seq in followed {
                 if let Some(row) = read.row(at::Thread { room, seq })? {
                     let (_, last) = threads::readable_replies(&read.within(&joined.history), (room, seq), &row)?;
-                    by_last_reply.insert(last, seq);
+                    by_last_reply.insert(last, Some(seq));
                 }
             }
             Ok(by_last_reply)
         };
-        let page = merge(state, selection, find, |joined, _, seq| {
+        let page = merge(state, selection, find, |joined, _, listed| {
+            let Some(seq) = listed else {
+                return Ok(None);
+            };
             let room = joined.id;
             let (name, row) = (read.room(room)?.name, read.require(at::Thread { room, seq })?);
             threads::render(&read.within(&joined.history), room, &name, seq, row, who).map(Some)

@@ -12,7 +12,7 @@ use crate::engine::prelude::*;
 
 /// A member's unread replies in a room are counted in this many of the newest threads that the member follows. Older
 /// ones count only while they are among this many threads of the room with the latest replies.
-const THREADS_COUNTED_MAX: usize = 200;
+pub(crate) const THREADS_COUNTED_MAX: usize = 200;
 /// The maximum number of a member's mentions that are checked. Most are unread, but an edit can add one to a reply
 /// that the member has read.
 const MENTIONS_CHECKED_MAX: usize = 1000;
