@@ -360,8 +360,12 @@ async fn members(client: &Client, room: &str, limit: Option<u32>, output: &Outpu
 }
 
 async fn put(client: &Client, room: &str, user: &str, as_role: Option<Role>, output: &Output) -> Result<(), Failure> {
-    let member = client.put_member(room, user, as_role.map(wire::Role::from)).await?;
+    let wanted = as_role.map(wire::Role::from);
+    let member = client.put_member(room, user, wanted).await?;
     output.value(&member, || match member.invited {
+        true if matches!(wanted, Some(wire::Role::Owner | wire::Role::Moderator)) => {
+            format!("{user} is invited to {room}, without the role: set it after they have joined")
+        }
         true => format!("{user} is invited to {room}, and becomes a member by joining it"),
         false => format!("{user} is {} of {room}", role(member.role)),
     })

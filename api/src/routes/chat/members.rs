@@ -29,7 +29,7 @@ pub(super) fn routes(table: Table) -> Table {
                 .description(
                     "If `role` is omitted, a member keeps their role. A new one gets `member`, or the role of their \
                      power level in a room that a Matrix client created. The user is only invited (202) if the \
-                     policy or such a room requires it.",
+                     policy or such a room requires it. An invitation ignores `role`: set it after the user has joined.",
                 )
                 .optional_body()
                 .entity()
