@@ -19,6 +19,7 @@ use quorate_service::admission::budget::LARGE_BYTES;
 use quorate_service::error::truncate_detail;
 use quorate_state_machine::Role;
 use quorate_state_machine::engine::command::Patch;
+use quorate_state_machine::moderation::retention::AGE_MS_MAX;
 use schemars::JsonSchema;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{DeserializeOwned, MapAccess, Visitor};
@@ -141,10 +142,11 @@ pub(crate) struct RoomPatch {
 /// A change to a room's retention. Omitted fields are unchanged.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
+#[schemars(extend("minProperties" = 1))]
 pub(crate) struct RetentionPatch {
     /// The age after which messages are deleted. At least one hour.
     #[serde(deserialize_with = "nullable")]
-    #[schemars(range(min = 3_600_000))]
+    #[schemars(range(min = 3_600_000, max = AGE_MS_MAX))]
     pub(crate) age_ms: Option<Option<u64>>,
     /// The number of newest messages to keep.
     #[serde(deserialize_with = "nullable")]

@@ -167,7 +167,7 @@ pub(crate) const LIMIT: Parameter = Parameter::optional(
 
 pub(crate) const CURSOR: Parameter = Parameter::optional(
     "cursor",
-    || json!({"type": "string", "minLength": 3, "pattern": "^[a-z]([0-9A-Fa-f]{2})+$", "format": "quorate-cursor"}),
+    || json!({"type": "string", "minLength": 3, "pattern": "^[A-Za-z]([0-9A-Fa-f]{2})+$", "format": "quorate-cursor"}),
     "The `next_cursor` of the previous page. It is opaque, and valid only for the same list.",
 );
 

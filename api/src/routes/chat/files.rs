@@ -33,7 +33,8 @@ use crate::routes::Table;
 const NAME: Parameter = Parameter::optional(
     "name",
     || json!({"type": "string", "minLength": 1, "maxLength": 255, "format": "quorate-file-name"}),
-    "The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes.",
+    "The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes. It must not \
+     be `.` or `..`.",
 );
 const WIDTH: Parameter = Parameter::optional(
     "width",

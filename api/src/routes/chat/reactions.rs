@@ -29,7 +29,7 @@ const USER: Parameter = Parameter::optional(
 const USER_ID: Parameter = Parameter::optional(
     "user_id",
     || json!({"type": "integer", "minimum": 0}),
-    "Like `user`, but by id, which also works for a deleted user.",
+    "Like `user`, but by id, which also works for a deleted user. Give at most one of the two.",
 );
 
 pub(super) fn routes(table: Table) -> Table {

@@ -38,7 +38,7 @@ const ALL_ROOMS: Parameter = Parameter::optional(
 const PUBLIC: Parameter = Parameter::optional(
     "public",
     || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
-    "If `true`, list the rooms that anybody may join.",
+    "If `true`, list the rooms that anybody may join. This cannot be combined with `all=true` or `attribute`.",
 );
 const SEARCH_TEXT: Parameter = Parameter::optional(
     "q",

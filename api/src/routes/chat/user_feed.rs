@@ -40,7 +40,7 @@ const LIST: List = List('o');
 const ROOM: Parameter = Parameter::optional(
     "room",
     || json!({"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}),
-    "Only this room.",
+    "Only this room. It cannot be combined with `attribute`.",
 );
 const ATTRIBUTE: Parameter = Parameter::optional(
     "attribute",

@@ -11,6 +11,8 @@ use crate::access::event_ids::Point;
 use crate::chat::history::search;
 use crate::chat::history::times;
 use crate::chat::rooms::retained;
+#[doc(hidden)]
+pub use crate::chat::rooms::retention::AGE_MS_MAX;
 use crate::chat::rooms::retention::HOUR_MS;
 pub use crate::chat::rooms::retention::{RetentionIndexRow, RetentionPatch, check};
 use crate::chat::uncounted::Uncounted;

@@ -108,7 +108,8 @@ pub struct Post {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Attributes")]
     pub attributes: Option<Attributes>,
-    /// The seq of a thread's root message, to send this message as a reply in that thread.
+    /// The seq of a thread's root message, to send this message as a reply in that thread. Such a reply cannot mention
+    /// `"room"`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::MessageSeq")]
     pub thread: Option<u64>,
@@ -117,7 +118,7 @@ pub struct Post {
     pub mentions: Option<Mentions>,
     /// The ids of the files to attach. The sender must be allowed to read them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(with = "Vec<schema::FileId>", length(max = 10))]
+    #[schemars(with = "Vec<schema::FileId>", length(max = 10), extend("uniqueItems" = true))]
     pub files: Vec<String>,
     /// Whether text will be appended to the message until an edit finishes it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -180,7 +181,8 @@ pub struct BatchPost {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::GivenTime")]
     pub sent_at: Option<String>,
-    /// The seq of a thread's root message, to send this message as a reply in that thread.
+    /// The seq of a thread's root message, to send this message as a reply in that thread. Such a reply cannot mention
+    /// `"room"`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::MessageSeq")]
     pub thread: Option<u64>,
@@ -189,7 +191,7 @@ pub struct BatchPost {
     pub mentions: Option<Mentions>,
     /// The ids of the files to attach. The sender must be allowed to read them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(with = "Vec<schema::FileId>", length(max = 10))]
+    #[schemars(with = "Vec<schema::FileId>", length(max = 10), extend("uniqueItems" = true))]
     pub files: Vec<String>,
 }
 
@@ -293,7 +295,7 @@ pub struct MessagePatch {
     pub attributes: Option<Option<Attributes>>,
     /// The ids of all files that the message is to have.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Vec<schema::FileId>", length(max = 10))]
+    #[schemars(with = "Vec<schema::FileId>", length(max = 10), extend("uniqueItems" = true))]
     pub files: Option<Vec<String>>,
     /// `false` finishes a streaming message, and needs its final `text`.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -12,12 +12,13 @@ use crate::wire::{present, schema};
 /// The message numbers up to which the caller has received and read a room's messages.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(extend("minProperties" = 1))]
 pub struct Receipt {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "schema::MessageSeq")]
+    #[schemars(with = "schema::Seq")]
     pub delivered: Option<u64>,
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "schema::MessageSeq")]
+    #[schemars(with = "schema::Seq")]
     pub read: Option<u64>,
 }
 
@@ -25,8 +26,12 @@ pub struct Receipt {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Receipts {
-    #[schemars(extend("maxProperties" = 500))]
+    #[schemars(extend("maxProperties" = 500, "propertyNames" = name_schema()))]
     pub rooms: BTreeMap<String, Receipt>,
+}
+
+fn name_schema() -> serde_json::Value {
+    schema::Name::json_schema(&mut schemars::SchemaGenerator::default()).to_value()
 }
 
 /// The message numbers up to which a member has received and read a room's messages.

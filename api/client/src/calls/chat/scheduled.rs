@@ -15,7 +15,7 @@ pub struct NewScheduled {
     pub room: String,
     /// At most 366 days ahead. Without it, the message is due now.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "schema::Time")]
+    #[schemars(with = "schema::GivenTime")]
     pub send_at: Option<String>,
     /// The message must not have `client_id` or `streaming`. Its files must have been uploaded by the caller.
     pub message: Post,

@@ -100,7 +100,7 @@ pub struct NewSignal {
     pub to: Option<String>,
     /// Any JSON of up to 16 KiB.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Value")]
+    #[schemars(with = "schema::AnyValue")]
     pub data: Option<Value>,
 }
 

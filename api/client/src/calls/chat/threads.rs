@@ -50,7 +50,7 @@ pub struct ThreadPage {
 #[serde(deny_unknown_fields)]
 pub struct ThreadRead {
     /// The seq of the last reply that the caller has read.
-    #[schemars(with = "schema::MessageSeq")]
+    #[schemars(with = "schema::Seq")]
     pub seq: u64,
 }
 

@@ -17,7 +17,7 @@ pub(super) fn routes(table: Table) -> Table {
     let of_group = |operation: Operation| {
         operation
             .segment::<wire::schema::Name>("group", "The group's name, percent-encoded. A to Z become lower case.")
-            .description("For admins.")
+            .description("For admins. The names `here` and `room` are reserved.")
             .errors(&[Code::Forbidden, Code::Conflict])
     };
     table

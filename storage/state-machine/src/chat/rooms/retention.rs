@@ -8,7 +8,8 @@ use crate::entity::Retention;
 pub(crate) const HOUR_MS: u64 = 3_600_000;
 
 /// The largest age limit that a room may have: a hundred years.
-const AGE_MS_MAX: u64 = 100 * 366 * 24 * HOUR_MS;
+#[doc(hidden)]
+pub const AGE_MS_MAX: u64 = 100 * 366 * 24 * HOUR_MS;
 
 /// A change to a room's retention settings.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
