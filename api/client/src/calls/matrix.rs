@@ -26,10 +26,11 @@ pub struct MatrixStatus {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NewMatrix {
-    /// A domain in lower case, with an optional port. It cannot be changed later.
+    /// A domain in lower case, with an optional port from 1 to 65535. It cannot be changed later.
     #[schemars(
         regex(pattern = r"^[a-z0-9-]+(\.[a-z0-9-]+)*(:[1-9][0-9]{0,4})?$"),
         length(max = 100),
+        extend("format" = "quorate-server-name"),
         example = &"example.com"
     )]
     pub server_name: String,
@@ -44,15 +45,16 @@ pub struct NewAppService {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::HookUrl")]
     pub url: Option<String>,
-    /// The token with which the service calls the nodes.
+    /// The token with which the service calls the nodes. It must not look like a token of this cluster.
     #[schemars(regex(pattern = r"^[!-~]{16,256}$"), example = &"a-long-random-text")]
     pub as_token: String,
     /// The token with which the nodes call the service.
     #[schemars(regex(pattern = r"^[!-~]{16,256}$"), example = &"another-long-random-text")]
     pub hs_token: String,
-    /// The service's own user, who is created if necessary.
+    /// The service's own user, who is created if necessary. It must not begin with `deleted/`.
     #[schemars(regex(pattern = r"^[!-9;-?A-~]{1,128}$"), example = &"bridge")]
     pub sender_localpart: String,
+    /// The three lists may have at most 32 entries together.
     #[serde(default)]
     pub namespaces: Namespaces,
     /// Whether `--user-rate-limit` applies to the service's requests. The default is true.
@@ -65,7 +67,7 @@ pub struct NewAppService {
     pub receive_ephemeral: Option<bool>,
     /// The protocols about which clients can ask the service. They are ignored below cluster version 6.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 16))]
+    #[schemars(length(max = 16), inner(length(max = 255), regex(pattern = r"^[^\u0000]*$")))]
     pub protocols: Vec<String>,
 }
 
@@ -73,8 +75,11 @@ pub struct NewAppService {
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Namespaces {
+    #[schemars(length(max = 32))]
     pub users: Vec<Namespace>,
+    #[schemars(length(max = 32))]
     pub aliases: Vec<Namespace>,
+    #[schemars(length(max = 32))]
     pub rooms: Vec<Namespace>,
 }
 
@@ -83,7 +88,7 @@ pub struct Namespaces {
 #[non_exhaustive]
 pub struct Namespace {
     /// A regular expression that matches at the beginning of an id.
-    #[schemars(length(max = 255), example = &"@irc_.*")]
+    #[schemars(length(max = 255), extend("format" = "quorate-regex"), example = &"@irc_.*")]
     pub regex: String,
     /// Whether only the service may create these users or aliases.
     pub exclusive: bool,

@@ -41,7 +41,11 @@ pub const MENTIONS_MAX: usize = 50;
 pub(crate) const NAME_PATTERN: &str =
     r"^[^\u0000-\u0020\u007f-\u00a0/\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]+$";
 /// Matches text without control characters.
-const LABEL_PATTERN: &str = r"^[^\u0000-\u001f\u007f-\u009f]*$";
+#[doc(hidden)]
+pub const LABEL_PATTERN: &str = r"^[^\u0000-\u001f\u007f-\u009f]*$";
+/// Matches a position. The format `quorate-position` stands for the limits of its numbers.
+#[doc(hidden)]
+pub const POSITION_PATTERN: &str = r"^[0-9]+\.[0-9]+\.[0-9]+(\.[0-9]+)?$";
 /// The largest number in the API. Integers below 2^53 are exact in every programming language.
 pub const NUMBER_MAX: u64 = (1 << 53) - 1;
 
@@ -143,7 +147,7 @@ words! {
     LockModeAsked { "type": "string", "enum": ["exclusive", "shared"], "default": "exclusive" }
     /// An opaque marker for a point in the store's history of changes. A client passes it back to resume a stream or
     /// feed from that point.
-    Position { "type": "string", "pattern": "^[0-9]+\\.[0-9]+\\.[0-9]+(\\.[0-9]+)?$", "examples": ["1.1.907"] }
+    Position { "type": "string", "pattern": POSITION_PATTERN, "format": "quorate-position", "examples": ["1.1.907"] }
     /// A node's id.
     NodeId { "type": "integer", "minimum": 1, "maximum": NUMBER_MAX, "examples": [4] }
     /// A node's URL for clients: `http://host:port`, or `https://host:port` from cluster version 4 on.
@@ -162,7 +166,8 @@ words! {
 words! {
     /// Where to begin: `now`, `start` (the oldest change that is kept), or the position from an earlier response.
     StartPosition {
-        "type": "string", "pattern": "^(now|start|[0-9]+\\.[0-9]+\\.[0-9]+(\\.[0-9]+)?)$", "examples": ["start"]
+        "type": "string", "pattern": "^(now|start|[0-9]+\\.[0-9]+\\.[0-9]+(\\.[0-9]+)?)$", "format": "quorate-start",
+        "examples": ["start"]
     }
     /// The kinds of change to include.
     ChangeEvents {
@@ -178,32 +183,41 @@ words! {
     /// Milliseconds to wait if no change is available yet.
     PollWait { "type": "integer", "minimum": 0, "maximum": 60_000, "default": 0, "examples": [0] }
     /// The `id` of a delivery.
-    DeliveryId { "type": "string", "pattern": "^[0-9]+-[0-9]+$", "examples": ["12-1"] }
+    DeliveryId { "type": "string", "pattern": "^[0-9]+-[0-9]+$", "format": "quorate-delivery", "examples": ["12-1"] }
     /// Milliseconds to wait after a `nack` (negative acknowledgement) before the changes of the same room are delivered
     /// again.
     NackDelay { "type": "integer", "minimum": 0, "maximum": 3_600_000, "default": 0, "examples": [1000] }
     /// A human-readable reason: up to 1024 bytes without control characters.
     BusReason {
-        "type": "string", "minLength": 1, "maxLength": 1024, "pattern": LABEL_PATTERN,
+        "type": "string", "maxLength": 1024, "pattern": LABEL_PATTERN, "format": "quorate-title",
         "examples": ["the mail server is down"]
     }
-    /// An `http://` or `https://` URL. Its host must be public, or allowed by the nodes' settings.
+    /// An `http://` or `https://` URL without a user or password. Its host must be public, or allowed by the nodes'
+    /// settings.
     HookUrl {
-        "type": "string", "maxLength": 2048, "pattern": "^https?://[!-~]+$",
+        "type": "string", "maxLength": 2048, "pattern": "^https?://[!-~]+$", "format": "quorate-hook-url",
         "examples": ["https://crm.example.com/chat"]
     }
     /// Milliseconds after which an election candidate or a service instance is removed, unless the request is repeated
     /// as a heartbeat.
     HeartbeatTtl { "type": "integer", "minimum": 100, "maximum": 3_600_000, "examples": [10_000] }
-    /// The address of a service instance: `host:port`.
-    InstanceAddress { "type": "string", "pattern": "^[^/]+:[0-9]{1,5}$", "examples": ["10.0.0.5:8080"] }
+    /// The address of a service instance: `host:port`, with a port from 1 to 65535. An IPv6 address is in brackets.
+    InstanceAddress {
+        "type": "string", "pattern": r"^([A-Za-z0-9._-]{1,253}|\[[0-9A-Fa-f:.]+\]):0{0,4}[1-9][0-9]{0,4}$",
+        "format": "quorate-peer-addr", "examples": ["10.0.0.5:8080"]
+    }
     /// The key of a record: any text of 1 to 256 bytes.
-    RecordKey { "type": "string", "minLength": 1, "maxLength": 256, "examples": ["longjing"] }
+    RecordKey {
+        "type": "string", "minLength": 1, "maxLength": 256, "format": "quorate-record-key", "examples": ["longjing"]
+    }
     /// Milliseconds after which a record is deleted: up to a year.
     RecordTtl { "type": "integer", "minimum": 100, "maximum": 31_622_400_000_u64, "examples": [60_000] }
     /// The path of one operation in a transaction. It is percent-encoded as if the operation were sent as a separate
     /// request.
-    TxnPath { "type": "string", "pattern": "^/v1/", "examples": ["/v1/records/stock/longjing"] }
+    TxnPath {
+        "type": "string", "pattern": "^/(v1/|api/users)", "format": "quorate-txn-path",
+        "examples": ["/v1/records/stock/longjing"]
+    }
 }
 
 /// Any JSON value whose numbers are between -2^53 and 2^53.

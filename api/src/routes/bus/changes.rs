@@ -25,7 +25,10 @@ const COUNT_DEFAULT: u32 = 100;
 
 const POSITION: Parameter = Parameter::optional(
     "position",
-    || json!({"type": "string", "pattern": r"^(now|start|[0-9]+\.[0-9]+\.[0-9]+(\.[0-9]+)?)$", "default": "now"}),
+    || {
+        let pattern = r"^(now|start|[0-9]+\.[0-9]+\.[0-9]+(\.[0-9]+)?)$";
+        json!({"type": "string", "pattern": pattern, "format": "quorate-start", "default": "now"})
+    },
     "Where to begin: `now`, `start` (the oldest retained change), or the position from an earlier response.",
 );
 const LIMIT: Parameter = Parameter::optional(
@@ -40,7 +43,11 @@ const ROOM: Parameter = Parameter::optional(
 );
 const EVENTS: Parameter = Parameter::optional(
     "events",
-    || json!({"type": "string", "pattern": "^[a-z_]+(,[a-z_]+)*$", "examples": ["message,record"]}),
+    || {
+        let kind = names(ChangeKind::ALL.iter().copied()).join("|");
+        let pattern = format!("^({kind})(,({kind}))*$");
+        json!({"type": "string", "pattern": pattern, "examples": ["message,record"]})
+    },
     "Return only these kinds of events, separated by commas.",
 );
 

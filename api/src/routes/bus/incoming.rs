@@ -77,7 +77,7 @@ fn post_operation() -> Operation {
     operation
         .description(
             "The URL is the credential. Unknown fields are ignored. The body may also be a form whose \
-             field `payload` holds the JSON.",
+             field `payload` holds the JSON. One of `text`, `blocks` and `attachments` must contain text.",
         )
         .segment::<String>("token", "The secret part of the hook's URL.")
         .header(IDEMPOTENCY_KEY)

@@ -5,10 +5,11 @@ use std::time::{Duration, Instant};
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use quorate_client::wire;
-use quorate_client::wire::schema::NUMBER_MAX;
+use quorate_client::wire::schema::{LABEL_PATTERN, NUMBER_MAX};
 use quorate_service::dispatch::Committed;
 use quorate_service::error::Kind;
 use quorate_service::replica::{Level, ReadOptions, deadline_with_slack};
+use quorate_state_machine::bus::locks::REASON_BYTES_MAX;
 use quorate_state_machine::engine::apply::{Acquired, LockHeld, LockWaiting, Renewed};
 use quorate_state_machine::{
     AcquireLock, BreakLock, Caller, Code, FencingToken, GetFullLock, ListFullLocks, ListPage, Position, Rejection,
@@ -34,7 +35,7 @@ use crate::streams::watching::{self, Subject};
 const TOKEN: Parameter = Parameter::optional(
     "token",
     || json!({"type": "integer", "minimum": 0, "maximum": NUMBER_MAX}),
-    "The fencing token of the grant. Required unless `force=true`.",
+    "The fencing token of the grant. Give either this or `force=true`.",
 );
 const FORCE: Parameter = Parameter::optional(
     "force",
@@ -43,8 +44,11 @@ const FORCE: Parameter = Parameter::optional(
 );
 const REASON: Parameter = Parameter::optional(
     "reason",
-    || json!({"type": "string", "minLength": 1, "maxLength": 256, "description": "The limit is in bytes."}),
-    "The reason for breaking the lock. It is reported to the holders.",
+    || {
+        json!({"type": "string", "minLength": 1, "maxLength": REASON_BYTES_MAX, "pattern": LABEL_PATTERN,
+               "format": "quorate-lock-reason", "description": "The limit is in bytes."})
+    },
+    "The reason for breaking the lock. It is reported to the holders. Only with `force=true`.",
 );
 const LIST: List = List('l');
 

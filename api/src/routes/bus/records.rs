@@ -22,7 +22,10 @@ const PREFIX: Parameter = Parameter {
     occurrence: Occurrence::MayBeEmpty,
     ..Parameter::optional(
         "prefix",
-        || json!({"type": "string", "maxLength": KEY_BYTES_MAX, "description": "The limit is in bytes."}),
+        || {
+            json!({"type": "string", "maxLength": KEY_BYTES_MAX, "format": "quorate-text",
+                   "description": "The limit is in bytes."})
+        },
         "Only the keys that begin with this prefix.",
     )
 };

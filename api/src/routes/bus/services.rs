@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
-use quorate_client::wire::schema::Name;
+use quorate_client::wire::schema::{Name, POSITION_PATTERN};
 use quorate_service::error::Kind;
 use quorate_service::replica::Level;
 use quorate_state_machine::{
@@ -32,7 +32,7 @@ const HEALTHY: Parameter = Parameter::optional(
 );
 const POSITION: Parameter = Parameter::optional(
     "position",
-    || json!({"type": "string", "format": "quorate-position", "examples": ["1.1.907"]}),
+    || json!({"type": "string", "pattern": POSITION_PATTERN, "format": "quorate-position", "examples": ["1.1.907"]}),
     "The `position` of an earlier response. The request waits up to `wait_ms` for the service to change after it.",
 );
 

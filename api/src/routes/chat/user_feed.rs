@@ -7,6 +7,7 @@ use std::time::Duration;
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use quorate_client::wire;
+use quorate_client::wire::schema::POSITION_PATTERN;
 use quorate_service::admission::response_budget;
 use quorate_service::replica::Level;
 use quorate_service::sync::hub::{EncodedEvent, Extras, FRAME_BYTES, Reader, bytes_of, recent_with};
@@ -50,7 +51,7 @@ const ATTRIBUTE: Parameter = Parameter::optional(
 );
 const POSITION: Parameter = Parameter::optional(
     "position",
-    || json!({"type": "string", "format": "quorate-position", "examples": ["1.1.907"]}),
+    || json!({"type": "string", "pattern": POSITION_PATTERN, "format": "quorate-position", "examples": ["1.1.907"]}),
     "Return the events after this position. By default, only new events are returned.",
 );
 const WITH: Parameter = Parameter::optional(

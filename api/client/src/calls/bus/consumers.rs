@@ -194,7 +194,7 @@ pub struct DeadList {
 pub struct Requeue {
     /// The positions of the dead letters to deliver again. If absent, the oldest are chosen.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Vec<schema::Position>")]
+    #[schemars(with = "Vec<schema::Position>", length(max = 1000))]
     pub positions: Option<Vec<String>>,
 }
 

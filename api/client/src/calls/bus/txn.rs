@@ -38,6 +38,7 @@ pub struct Txn {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TxnCondition {
+    /// The path of a record, user, room, message or lock, without a query.
     #[schemars(with = "schema::TxnPath")]
     pub path: String,
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
@@ -96,6 +97,7 @@ pub struct TxnOperation {
     pub method: TxnMethod,
     #[schemars(with = "schema::TxnPath")]
     pub path: String,
+    /// It must match the schema of the route. Omit it if the route takes no body.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::AnyValue")]
     pub body: Option<Value>,
