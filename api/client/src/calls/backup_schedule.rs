@@ -12,13 +12,14 @@ use crate::wire::schema;
 #[non_exhaustive]
 pub struct NewBackupSchedule {
     /// `s3://BUCKET/PREFIX`, or the absolute path of a directory that all nodes share.
-    #[schemars(regex(pattern = "^(/|s3://)"), length(max = 1024))]
+    #[schemars(regex(pattern = r"^(/|s3://)[^\u0000-\u001f\u007f-\u009f]*$"), length(max = 1024))]
+    #[schemars(extend("format" = "quorate-backup-place"))]
     pub place: String,
     /// The time between two bases, which are copies of the whole state.
-    #[schemars(range(min = 1000))]
+    #[schemars(range(min = 1000, max = 158_112_000_000_u64))]
     pub every_ms: u64,
     /// How long a base and the log after it are kept. It is at least twice `every_ms`, and at most 3660 days.
-    #[schemars(range(min = 2000))]
+    #[schemars(range(min = 2000, max = 316_224_000_000_u64))]
     pub keep_ms: u64,
 }
 

@@ -114,8 +114,10 @@ pub struct NewNode {
     #[schemars(with = "schema::ClientUrl")]
     pub client_url: String,
     /// The node's address for other nodes: `host:port`.
+    /// It must differ from the address in `client_url`.
     #[schemars(with = "schema::PeerAddr")]
     pub peer_addr: String,
+    /// The node to replace. It must differ from `id`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::NodeId")]
     pub replaces: Option<u64>,

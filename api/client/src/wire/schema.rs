@@ -115,21 +115,27 @@ words! {
     /// A revision: the number of a change, counted over the whole store.
     Rev { "type": "integer", "minimum": 0, "maximum": NUMBER_MAX, "examples": [42] }
     /// A JSON Web Token (RFC 7519) from an issuer that the nodes are configured to trust.
-    Jwt { "type": "string", "minLength": 1, "maxLength": 16384, "examples": ["eyJhbGciOiJIUzI1NiJ9.e30.c2ln"] }
+    Jwt {
+        "type": "string", "minLength": 1, "maxLength": 16384, "format": "quorate-jwt",
+        "examples": ["eyJhbGciOiJIUzI1NiJ9.e30.c2ln"]
+    }
     /// A system that signs users in, as named by the `iss` claim of its tokens: 1 to 512 bytes.
     Issuer {
-        "type": "string", "minLength": 1, "maxLength": 512, "pattern": LABEL_PATTERN,
+        "type": "string", "minLength": 1, "maxLength": 512, "pattern": LABEL_PATTERN, "format": "quorate-issuer",
         "examples": ["https://login.example.org"]
     }
     /// A user's id at an issuer, as given by the `sub` claim of its tokens: 1 to 255 bytes.
-    Subject { "type": "string", "minLength": 1, "maxLength": 255, "pattern": LABEL_PATTERN, "examples": ["248289761001"] }
+    Subject {
+        "type": "string", "minLength": 1, "maxLength": 255, "pattern": LABEL_PATTERN, "format": "quorate-subject",
+        "examples": ["248289761001"]
+    }
     /// A label for a session, such as a device name: 1 to 128 bytes without control characters.
     Device {
         "type": "string", "minLength": 1, "maxLength": 128, "pattern": LABEL_PATTERN, "format": "quorate-device",
         "examples": ["phone"]
     }
     /// The six digits that an authenticator app shows, or a recovery code. Blanks and hyphens are ignored.
-    FactorCode { "type": "string", "minLength": 1, "maxLength": 256, "examples": ["123456"] }
+    FactorCode { "type": "string", "minLength": 1, "maxLength": 256, "format": "quorate-code", "examples": ["123456"] }
     /// The lifetime of a session in milliseconds, from one second to 366 days.
     SessionTtl { "type": "integer", "minimum": 1000, "maximum": 31_622_400_000_u64, "examples": [3_600_000] }
     /// A human-readable label for a lock's holder: 1 to 128 bytes without control characters.
@@ -160,6 +166,30 @@ words! {
         "type": "string", "pattern": "^[^/]+:[0-9]{1,5}$", "format": "quorate-peer-addr",
         "examples": ["127.0.0.1:7204"]
     }
+}
+
+// The value types of signing in, mail and notifications.
+words! {
+    /// A user's name or email address. White space around it is ignored.
+    SignInName { "type": "string", "minLength": 1, "format": "quorate-name", "examples": ["alice"] }
+    /// An email address to which the nodes can send: plain ASCII, without quotes or a display name.
+    MailAddress {
+        "type": "string", "maxLength": 254,
+        "pattern": r"^[A-Za-z0-9#$&'*+/=^_~-]+(\.[A-Za-z0-9#$&'*+/=^_~-]+)*@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*$",
+        "examples": ["alice@example.org"]
+    }
+    /// The token in the unsubscribe link of a mail.
+    UnsubscribeToken { "type": "string", "pattern": "^[A-Za-z0-9_]{1,128}$", "examples": ["3f2a9c0b"] }
+    /// The token by which Firebase or Apple knows an app on a phone.
+    PhoneToken {
+        "type": "string", "minLength": 1, "maxLength": 1024, "pattern": r"^\.*[A-Za-z0-9_:-][A-Za-z0-9_:.-]*$",
+        "examples": ["3f2a9c0b"]
+    }
+    /// An HTTP or HTTPS URL of up to 2048 bytes, without white space, a user or a password. Its host must be public,
+    /// or allowed by the nodes' settings.
+    PushUrl { "type": "string", "maxLength": 2048, "format": "quorate-push-url", "examples": ["https://example.org/push"] }
+    /// A time of day, from `00:00` to `23:59`.
+    TimeOfDay { "type": "string", "pattern": "^([01][0-9]|2[0-3]):[0-5][0-9]$", "examples": ["22:00"] }
 }
 
 // The value types of the change feed and the other features for backend services (docs/BUS.md).

@@ -25,7 +25,7 @@ const ID: Parameter = Parameter::optional(
 );
 const USER: Parameter = Parameter::optional(
     "user",
-    || json!({"type": "string"}),
+    || json!({"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}),
     "List only the last erasure of a user who had this name. Use it instead of `id`.",
 );
 

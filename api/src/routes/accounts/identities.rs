@@ -9,7 +9,7 @@ use quorate_service::error::Kind;
 use quorate_state_machine::accounts::issuers::imported::MarkImported;
 use quorate_state_machine::engine::apply::SessionCreated;
 use quorate_state_machine::{Caller, Code, Identity, LinkIdentity, ListIdentities, UnlinkIdentity, fields};
-use serde_json::json;
+use schemars::{JsonSchema, SchemaGenerator};
 
 use super::passwords;
 use crate::http::checks;
@@ -22,12 +22,12 @@ use crate::routes::Table;
 
 const ISSUER: Parameter = Parameter::required(
     "issuer",
-    || json!({"type": "string", "minLength": 1, "maxLength": 512, "description": "The limit is in bytes."}),
+    || wire::schema::Issuer::json_schema(&mut SchemaGenerator::default()).to_value(),
     "The `iss` claim of the identity's JWTs.",
 );
 const SUBJECT: Parameter = Parameter::required(
     "subject",
-    || json!({"type": "string", "minLength": 1, "maxLength": 255, "description": "The limit is in bytes."}),
+    || wire::schema::Subject::json_schema(&mut SchemaGenerator::default()).to_value(),
     "The `sub` claim of the identity's JWTs.",
 );
 

@@ -12,6 +12,8 @@ use quorate_state_machine::accounts::mail::digests::{Unsubscribe, WantDigests};
 use quorate_state_machine::accounts::mail::links::RequestReset;
 use quorate_state_machine::accounts::mail::server::{GetMailServer, Login, Security, Server, SetMailServer};
 use quorate_state_machine::{Code, fields};
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 use crate::http::operation::{Operation, RatePolicy};
 use crate::http::problem::Problem;
@@ -22,6 +24,14 @@ use crate::routes::Table;
 const DIGEST_AFTER_MS: u64 = 15 * 60 * 1000;
 const REFUSALS: &[Code] = &[Code::Forbidden, Code::Conflict];
 const TOKEN: &str = "The token from the unsubscribe link in a digest mail.";
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct ResetRecipient {
+    /// The user's email address. White space around it is ignored.
+    #[schemars(length(min = 3), extend("format" = "quorate-email"), example = &"alice@example.org")]
+    email: String,
+}
 
 quorate_client::endpoints! {
     OPEN_UNSUBSCRIBE: GET "/v1/mail/unsubscribe/{token}";
@@ -65,6 +75,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "Mail a link that sets a new password",
             ))
             .description("Needs no sign-in. The answer does not tell whether a mail is sent.")
+            .body_schema::<ResetRecipient>()
             .rate(RatePolicy::SignIn),
             request_reset,
         )
@@ -74,7 +85,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "Unsubscribe from digests (mails about unread messages)",
             ))
             .description("Needs no sign-in, and ignores the body (RFC 8058).")
-            .segment::<String>("token", TOKEN)
+            .segment::<wire::schema::UnsubscribeToken>("token", TOKEN)
             .rate(RatePolicy::SignIn),
             unsubscribe,
         )
@@ -83,7 +94,7 @@ pub(super) fn routes(table: Table) -> Table {
                 OPEN_UNSUBSCRIBE,
                 "Redirect to the page for unsubscribing from mails about unread messages",
             )
-            .segment::<String>("token", TOKEN),
+            .segment::<wire::schema::UnsubscribeToken>("token", TOKEN),
             open_unsubscribe,
         )
         .add(
@@ -193,7 +204,7 @@ async fn try_out(call: Call) -> Result<Response, Problem> {
 }
 
 async fn request_reset(call: Call) -> Result<Response, Problem> {
-    let to: wire::MailRecipient = call.json()?;
+    let to: ResetRecipient = call.json()?;
     let (intent, email) = (call.write_intent()?, to.email.trim());
     fields::email(email).map_err(Problem::refused)?;
     let intent = call.admit_sign_in(intent).await?;

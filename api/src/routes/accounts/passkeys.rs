@@ -52,7 +52,7 @@ struct NewPasskey {
 #[schemars(extend("dependentRequired" = {"user": ["password"], "password": ["user"]}))]
 struct PasskeyStart {
     #[serde(deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "schema::Name")]
+    #[schemars(with = "schema::SignInName")]
     user: Option<String>,
     #[serde(deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Password")]

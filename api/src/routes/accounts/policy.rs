@@ -53,6 +53,7 @@ struct PolicyPatch {
     #[serde(deserialize_with = "non_null")]
     #[schemars(with = "RightsPatch")]
     users: Option<OnlyObject<RightsPatch>>,
+    /// Their `rooms_per_day` can only be 0, because guests own no rooms.
     #[serde(deserialize_with = "non_null")]
     #[schemars(with = "RightsPatch")]
     guests: Option<OnlyObject<RightsPatch>>,

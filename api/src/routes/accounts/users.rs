@@ -68,7 +68,7 @@ const ERASE: Parameter = Parameter::optional(
 const ERASED_ID: Parameter = Parameter::optional(
     "id",
     || json!({"type": "integer", "minimum": 0}),
-    "With `erase=true`, the user's id. It allows erasing a user whose account is already deleted.",
+    "The user's id. It requires `erase=true`, and allows erasing a user whose account is already deleted.",
 );
 
 /// Adds the routes, which are served and documented under both `/v1` and `/api`.
@@ -106,6 +106,10 @@ fn routes_at(table: Table, at: fn(Operation) -> Operation) -> Table {
                 "List or search the users, or look them up by name or id",
             ))
             .list()
+            .description(
+                "`q`, `limit` and `cursor` cannot be combined with `name` or `id`. One request looks up at most 100 \
+                 names and ids in all.",
+            )
             .query(&[NAME, ID, SEARCH_TEXT]),
             list,
         )

@@ -60,7 +60,8 @@ pub struct TotpSetup {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NewTotp {
-    #[schemars(length(min = 1, max = 256))]
+    /// At least 16 bytes in base32.
+    #[schemars(length(min = 1, max = 256), extend("format" = "quorate-totp-secret"))]
     pub secret: String,
     #[schemars(with = "schema::FactorCode")]
     pub code: String,

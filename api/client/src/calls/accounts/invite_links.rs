@@ -47,7 +47,7 @@ pub struct NewInviteLink {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct InviteMail {
-    #[schemars(with = "schema::Email")]
+    #[schemars(with = "schema::MailAddress")]
     pub email: String,
     /// `user` if absent.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]

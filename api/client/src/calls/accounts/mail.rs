@@ -18,6 +18,9 @@ pub struct MailSupport {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NewMailServer {
+    /// A host name or an IP address, without a port.
+    #[schemars(length(max = 512), regex(pattern = r"^[A-Za-z0-9._:-]+$"))]
+    #[schemars(extend("format" = "quorate-host"), example = &"smtp.example.org")]
     pub host: String,
     /// Defaults to 587 for `starttls`, 465 for `tls` and 25 for `none`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
@@ -25,22 +28,28 @@ pub struct NewMailServer {
     pub port: Option<u16>,
     /// `starttls` (the default), `tls` or `none`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
+    #[schemars(with = "String", regex(pattern = r"^(starttls|tls|none)$"), example = &"starttls")]
     pub security: Option<String>,
+    /// Required with `password`. It cannot be combined with the security `none`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
+    #[schemars(with = "String", length(max = 512), regex(pattern = schema::LABEL_PATTERN))]
+    #[schemars(extend("format" = "quorate-mail-login"))]
     pub user: Option<String>,
     /// Required with `user`. It is never shown again.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
+    #[schemars(with = "String", length(max = 512), regex(pattern = schema::LABEL_PATTERN))]
+    #[schemars(extend("format" = "quorate-mail-login"))]
     pub password: Option<String>,
     /// The sender, such as `Chat <chat@example.org>`.
+    #[schemars(length(max = 512), extend("format" = "quorate-mailbox"), example = &"chat@example.org")]
     pub sender: String,
     /// The URL of the chat page. Links in mails lead there.
+    /// It must not contain `@`, `?` or `#`.
+    #[schemars(length(max = 512), extend("format" = "quorate-base-url"), example = &"https://example.org")]
     pub base_url: String,
     /// How long a message stays unread before it causes a digest: 15 minutes by default, a day at most. 0 turns digests off.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "u64")]
+    #[schemars(with = "u64", range(max = 86_400_000))]
     pub digest_after_ms: Option<u64>,
 }
 
@@ -82,7 +91,7 @@ pub struct MailServer {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct MailRecipient {
-    #[schemars(with = "schema::Email")]
+    #[schemars(with = "schema::MailAddress")]
     pub email: String,
 }
 

@@ -21,7 +21,7 @@ pub struct PushKey {
 pub struct PushTarget {
     /// The URL of a web hook, to which each notification is posted as JSON.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
+    #[schemars(with = "schema::PushUrl")]
     pub url: Option<String>,
     #[serde(default, deserialize_with = "object", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "WebPush")]
@@ -30,9 +30,10 @@ pub struct PushTarget {
     #[schemars(with = "Phone")]
     pub phone: Option<Phone>,
     /// The secret that signs the requests to `url`, in the same way as for hooks: `whsec_` and 24 to 64 random bytes in
-    /// base64.
+    /// base64. It requires `url`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
+    #[schemars(with = "String", regex(pattern = r"^whsec_[A-Za-z0-9+/]{32,86}={0,2}$"))]
+    #[schemars(extend("format" = "quorate-push-secret"))]
     pub secret: Option<String>,
     /// Whether `url` belongs to one user at a time, as a phone's does. The policy's `strict_grants` turns it on. The
     /// device is then paused when another user registers the same URL. Devices with `web_push` or `phone` are always
@@ -85,6 +86,7 @@ impl PushTarget {
 /// The result of a browser's `PushSubscription.toJSON()`. Other fields are ignored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WebPush {
+    #[schemars(with = "schema::PushUrl")]
     pub endpoint: String,
     #[serde(deserialize_with = "object")]
     pub keys: WebPushKeys,
@@ -93,7 +95,11 @@ pub struct WebPush {
 /// The keys of a Web Push subscription, both in base64url.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WebPushKeys {
+    /// An uncompressed P-256 point.
+    #[schemars(regex(pattern = r"^[A-Za-z0-9_-]{87}=*$"), extend("format" = "quorate-p256-point"))]
     pub p256dh: String,
+    /// 16 bytes.
+    #[schemars(regex(pattern = r"^[A-Za-z0-9_-]{21}[AQgw]=*$"))]
     pub auth: String,
 }
 
@@ -161,10 +167,13 @@ string_enum!(NotificationLevel { "all" => All, "mentions" => Mentions, "nothing"
 #[serde(deny_unknown_fields)]
 pub struct QuietHours {
     /// The start time, such as `22:00`.
+    #[schemars(with = "schema::TimeOfDay")]
     pub from: String,
-    /// The end time, such as `07:00`.
+    /// The end time, such as `07:00`. It must differ from `from`.
+    #[schemars(with = "schema::TimeOfDay")]
     pub to: String,
     /// The time zone, such as `Europe/Berlin`.
+    #[schemars(length(min = 1, max = 64), extend("format" = "quorate-time-zone"), example = &"Europe/Berlin")]
     pub time_zone: String,
 }
 

@@ -15,10 +15,11 @@ pub struct Phone {
     #[schemars(with = "schema::Name")]
     pub app: String,
     /// The registration token of Firebase, or Apple's device token in hexadecimal.
+    #[schemars(with = "schema::PhoneToken")]
     pub token: String,
     /// The token of Apple's PushKit, to which notifications of incoming calls are sent.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
+    #[schemars(with = "schema::PhoneToken")]
     pub voip_token: Option<String>,
 }
 
@@ -44,8 +45,9 @@ pub struct NewPushApp {
     #[schemars(with = "AppleCredentials")]
     pub apple: Option<AppleCredentials>,
     /// A URL to use instead of Firebase's or Apple's. The server must speak HTTP/2.
+    /// The URL has no query or fragment. It needs HTTPS, unless its host is a private IP address.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
+    #[schemars(with = "schema::PushUrl")]
     pub url: Option<String>,
     /// Whether to leave the text, the room's title and the file's name out of what Firebase or Apple receives.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -57,6 +59,7 @@ pub struct NewPushApp {
 #[non_exhaustive]
 pub struct FirebaseCredentials {
     /// The text of the service account's JSON file.
+    #[schemars(length(min = 1, max = 8192))]
     pub service_account: String,
 }
 
@@ -74,9 +77,12 @@ impl FirebaseCredentials {
 pub struct AppleCredentials {
     /// The text of the `.p8` file.
     pub key: String,
+    #[schemars(regex(pattern = r"^[A-Za-z0-9]{10}$"), example = &"ABC123DEFG")]
     pub key_id: String,
+    #[schemars(regex(pattern = r"^[A-Za-z0-9]{10}$"), example = &"DEF123GHIJ")]
     pub team_id: String,
-    /// The app's bundle ID.
+    /// The app's bundle ID, without the team ID in front.
+    #[schemars(regex(pattern = r"^[A-Za-z0-9][A-Za-z0-9_.:-]{0,254}$"), example = &"org.example.chat")]
     pub topic: String,
     /// Whether to use Apple's sandbox, as builds from Xcode need.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -123,6 +129,7 @@ pub struct PushAppList {
 #[non_exhaustive]
 pub struct PushTest {
     /// The token of the phone that gets the test notification.
+    #[schemars(with = "schema::PhoneToken")]
     pub token: String,
 }
 

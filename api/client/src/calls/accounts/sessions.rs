@@ -12,7 +12,7 @@ use crate::wire::{SIGN_IN, present, schema};
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewSession {
-    #[schemars(with = "schema::Name")]
+    #[schemars(with = "schema::SignInName")]
     pub user: String,
     #[schemars(with = "schema::Password")]
     pub password: String,

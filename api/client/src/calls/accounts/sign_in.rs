@@ -42,7 +42,7 @@ pub struct SignInIssuer {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct CodeSession {
-    #[schemars(with = "schema::Name")]
+    #[schemars(with = "schema::SignInName")]
     pub user: String,
     #[schemars(with = "schema::Password")]
     pub password: String,

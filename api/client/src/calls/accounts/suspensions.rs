@@ -12,8 +12,9 @@ use crate::wire::{present, schema};
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NewSuspension {
-    /// The reason, which the suspended user sees. It must not be empty.
-    #[schemars(with = "schema::Title")]
+    /// The reason, which the suspended user sees: 1 to 1024 bytes without control characters.
+    #[schemars(length(min = 1, max = 1024), regex(pattern = schema::LABEL_PATTERN))]
+    #[schemars(extend("format" = "quorate-suspension-reason"), example = &"spam")]
     pub reason: String,
     /// The time at which the suspension ends. If absent, it lasts until an admin lifts it.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
