@@ -28,7 +28,7 @@ pub struct MatrixStatus {
 pub struct NewMatrix {
     /// A domain in lower case, with an optional port from 1 to 65535. It cannot be changed later.
     #[schemars(
-        regex(pattern = r"^[a-z0-9-]+(\.[a-z0-9-]+)*(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?$"),
+        regex(pattern = r"^[a-z0-9-]+(\.[a-z0-9-]+)*(:[1-9][0-9]{0,4})?$"),
         length(max = 100),
         extend("format" = "quorate-server-name"),
         example = &"example.com"
@@ -45,17 +45,16 @@ pub struct NewAppService {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::HookUrl")]
     pub url: Option<String>,
-    /// The token with which the service calls the nodes. It must not be a token of this cluster. It must not look like a token of this cluster.
+    /// The token with which the service calls the nodes. It must not look like a token of this cluster.
     #[schemars(regex(pattern = r"^[!-~]{16,256}$"), example = &"a-long-random-text")]
     pub as_token: String,
     /// The token with which the nodes call the service.
     #[schemars(regex(pattern = r"^[!-~]{16,256}$"), example = &"another-long-random-text")]
     pub hs_token: String,
-    /// The service's own user, who is created if necessary. The name must not begin with `deleted/`. It must not begin with `deleted/`.
+    /// The service's own user, who is created if necessary. It must not begin with `deleted/`.
     #[schemars(regex(pattern = r"^[!-9;-?A-~]{1,128}$"), example = &"bridge")]
     pub sender_localpart: String,
     /// The three lists may have at most 32 entries together.
-    /// At most 32 in all.
     #[serde(default)]
     pub namespaces: Namespaces,
     /// Whether `--user-rate-limit` applies to the service's requests. The default is true.
