@@ -70,6 +70,10 @@ pub(crate) fn add<V: View>(context: &mut Context<'_, V>, user: UserId, row: &Use
         return Ok(());
     };
     let mut own = mailbox(&context.read(), user)?;
+    // Anybody can type another person's address. In the index, it would reveal and block that person's sign-in.
+    if own.is_only_claimed {
+        return Ok(());
+    }
     if own.is_confirmed && confirmed_by(&context.read(), hash)?.is_some_and(|other| other != user) {
         own.is_confirmed = false;
         context.put_invisible(at::Mailbox { user }, &own);
@@ -112,11 +116,23 @@ pub(crate) fn follow<V: View>(
         // No daily limit applies, because an intruder could use it up first.
         queue_notice(context, user, old)?;
     }
-    // Anybody can type another person's address. In the index, it would reveal and block that person's sign-in.
-    if user == context.caller.id && !context.caller.is_admin() {
-        return Ok(());
-    }
+    let is_only_claimed = row.email.is_some() && user == context.caller.id && !context.caller.is_admin();
+    set_only_claimed(context, user, is_only_claimed)?;
     add(context, user, row)
+}
+
+/// Stores whether [`add`] must leave the address out, so that an undelete and the upgrade know it too.
+pub(super) fn set_only_claimed<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    is_only_claimed: bool,
+) -> Result<(), Fatal> {
+    let mut own = mailbox(&context.read(), user)?;
+    if own.is_only_claimed != is_only_claimed {
+        own.is_only_claimed = is_only_claimed;
+        context.put_invisible(at::Mailbox { user }, &own);
+    }
+    Ok(())
 }
 
 /// Mails a link to the address that an update has set. If [`ChangeAddress`] would be refused, only the mail is left out.
@@ -184,7 +200,7 @@ pub(crate) fn confirm<V: View>(context: &mut Context<'_, V>, user: UserId, addre
     remove(context, user, &row)?;
     let mut own = mailbox(&context.read(), user)?;
     if !own.is_confirmed {
-        (own.is_confirmed, own.digested) = (true, context.rev);
+        (own.is_confirmed, own.is_only_claimed, own.digested) = (true, false, context.rev);
         context.put(at::Mailbox { user }, &own);
     }
     add(context, user, &row)

@@ -30,6 +30,8 @@ pub(crate) struct MailboxRow {
     pub(crate) digested: Revision,
     /// The wall time of the latest digest.
     pub(crate) digested_at_ms: u64,
+    /// The user has typed the address, and has not proven it. It stays out of the index.
+    is_only_claimed: bool,
 }
 
 fn mailbox<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<MailboxRow, Fatal> {

@@ -39,6 +39,7 @@ impl Rules for SignUp {
         let created = self.0.apply(context)?;
         let row = context.read().user(created.answer.id)?;
         addresses::remove(context, created.answer.id, &row)?;
+        addresses::set_only_claimed(context, created.answer.id, row.email.is_some())?;
         Ok(created)
     }
 }

@@ -6,6 +6,7 @@ use quorate_state_machine::accounts::mail::links::RequestReset;
 use quorate_state_machine::accounts::mail::outbox::{AdvanceMail, GetMailWork};
 use quorate_state_machine::accounts::sessions::typed_name::FindCredentials;
 use quorate_state_machine::engine::keys::Key;
+use quorate_state_machine::undo::{ListDeletions, Undelete};
 use quorate_state_machine::{Caller, Code, EntryMeta, Envelope, SpaceId, TokenHash, UserId};
 
 use crate::bus::count;
@@ -84,6 +85,28 @@ fn deletion_and_erasure_free_an_address() {
         finish(&mut world, 0);
         assert_eq!(rows(&world), 0, "{verb}");
         run(&mut world, &root(RequestReset(addresses::hash("ann@a.test")).into()));
+    }
+}
+
+#[test]
+fn an_undelete_indexes_no_address_that_the_user_has_only_claimed() {
+    let (sign_up, create) = ("SignUp bob None Some bob@a.test None None", "create-user bob");
+    for (lines, expected) in [
+        (vec![sign_up], 0),
+        (vec![create, "@bob update-user bob email=bob@a.test"], 0),
+        (vec![sign_up, "update-user bob email=other@a.test"], 1),
+    ] {
+        let mut world = World::default();
+        run(&mut world, &envelope("raise-version 6"));
+        for line in &lines {
+            run(&mut world, &envelope(line));
+        }
+        run(&mut world, &envelope("delete-user bob"));
+        let listed = world.query(Caller::Root, ListDeletions { after: None, limit: 1 });
+        let deletion = listed.answer.unwrap().items[0].deletion;
+        run(&mut world, &root(Undelete { deletion, name: None }.into()));
+        let indexed = count(&world, |key| matches!(key, Key::MailAddress(_)));
+        assert_eq!(indexed, expected, "{lines:?}");
     }
 }
 
