@@ -7,7 +7,7 @@ pub(crate) mod sessions;
 
 use std::fmt;
 
-use self::bridges::BridgeOptions;
+use self::bridges::{BRIDGES, BridgeOptions};
 use super::{content, run_native, users};
 use crate::access::event_ids::{EventId, Point};
 use crate::access::room_state;
@@ -77,10 +77,32 @@ impl Namespace {
         }
     }
 
+    fn reserves(&self, localpart: &str, version: u32) -> bool {
+        let may_match = |regex: &str| Self::may_match(regex, localpart);
+        self.sigil == '@'
+            && self.is_exclusive
+            && (may_match(&self.regex)
+                || (version >= BRIDGES && self.alternatives().iter().any(|regex| may_match(regex))))
+    }
+
+    /// Splits the expression at each `|`. Also spells out its first group, unless that is nested, optional or repeated.
+    fn alternatives(&self) -> Vec<String> {
+        let mut found: Vec<String> = self.regex.split('|').map(str::to_owned).collect();
+        if let Some((before, rest)) = self.regex.split_once('(')
+            && let Some((group, after)) = rest.split_once(')')
+            && !group.contains('(')
+            && !after.starts_with(['?', '*', '+', '{'])
+        {
+            let choices = group.trim_start_matches("?:").split('|');
+            found.extend(choices.map(|choice| format!("{before}{choice}{after}")));
+        }
+        found
+    }
+
     /// Returns whether the expression may match a user with this local part, judging by the plain characters with which
     /// it begins. It is false if there are none.
-    fn may_match(&self, localpart: &str) -> bool {
-        let after_sigil = self.regex.trim_start_matches('^').strip_prefix(self.sigil);
+    fn may_match(regex: &str, localpart: &str) -> bool {
+        let after_sigil = regex.trim_start_matches('^').strip_prefix('@');
         let text = after_sigil.unwrap_or_default();
         let end = text.find(|c: char| !c.is_ascii_alphanumeric() && !"_-".contains(c));
         let (plain, rest) = text.split_at(end.unwrap_or(text.len()));
@@ -297,10 +319,14 @@ fn add_user<V: View>(context: &mut Context<'_, V>, localpart: &str) -> Result<()
 }
 
 /// Returns whether the local part may belong to an exclusive namespace, and so must not go to another user.
-pub(super) fn is_reserved<V: View + ?Sized>(read: &Reader<'_, V>, localpart: &str) -> Result<bool, Fatal> {
+pub(super) fn is_reserved<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    localpart: &str,
+    version: u32,
+) -> Result<bool, Fatal> {
     let services = read.row(at::AppServices {})?.unwrap_or_default().0;
     let mut namespaces = services.iter().flat_map(|service| &service.registration.namespaces);
-    Ok(namespaces.any(|it| it.sigil == '@' && it.is_exclusive && it.may_match(localpart)))
+    Ok(namespaces.any(|it| it.reserves(localpart, version)))
 }
 
 /// Creates a user for a service. Root only: the node proposes it after matching the service's namespaces.
@@ -426,7 +452,25 @@ mod tests {
             (".*bot", "bot", false),
         ] {
             let namespace = Namespace::new('@', regex.to_owned(), true);
-            assert_eq!(namespace.may_match(localpart), expected, "{regex} {localpart}");
+            for version in [MATRIX, BRIDGES] {
+                assert_eq!(namespace.reserves(localpart, version), expected, "{regex} {localpart}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_namespace_reserves_its_alternatives_from_version_6() {
+        for (regex, localpart, expected) in [
+            ("@(irc|xmpp)_.*", "xmpp_bob", true),
+            ("@(irc|xmpp)_.*", "xmppa", false),
+            ("^@(?:irc|xmpp)_.*", "irc_bob", true),
+            ("(@irc_.*|@xmpp_.*)", "irc_bob", true),
+            ("@irc_.*|@xmpp_.*", "xmpp_bob", true),
+            ("@(irc)?_.*", "iris", false),
+        ] {
+            let namespace = Namespace::new('@', regex.to_owned(), true);
+            assert_eq!(namespace.reserves(localpart, BRIDGES), expected, "{regex} {localpart}");
+            assert!(!namespace.reserves(localpart, MATRIX), "{regex} {localpart}");
         }
     }
 }

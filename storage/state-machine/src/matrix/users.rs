@@ -30,7 +30,7 @@ pub(super) fn assign<V: View>(context: &mut Context<'_, V>, user: UserId) -> Res
         return Ok(());
     };
     let mut localpart = escape(&name);
-    if app_services::is_reserved(&read, &localpart)? {
+    if app_services::is_reserved(&read, &localpart, context.version)? {
         localpart = format!("={:02x}{}", localpart.as_bytes()[0], &localpart[1..]);
     }
     // Leave a local part to the user who has exactly that name, even if that user has no id yet.
