@@ -1,6 +1,6 @@
 //! `quorate undo …`, `room undelete` and `user undelete`.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use quorate_client::Client;
@@ -24,6 +24,8 @@ const UNDO_VERSION: u32 = 6;
 /// How long a command waits to learn the version. After that it goes on without a warning.
 const VERSION_WAIT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// How long `undelete` waits for memberships. After that it warns, because other deletions can keep the cluster busy.
+const MEMBERSHIPS_WAIT: Duration = Duration::from_secs(60);
 
 /// The nodes know the real limit.
 const TIME_MAX: Duration = Duration::from_hours(24 * 36_500);
@@ -165,7 +167,7 @@ impl Undelete {
             done => done?,
         }
         let name = name.unwrap_or(deleted);
-        let state = match wait_for_memberships(client, output).await {
+        let state = match wait_for_memberships(client, output, MEMBERSHIPS_WAIT).await {
             Ok(()) => "is back",
             // The undelete is committed, so the command must not fail.
             Err(failure) => {
@@ -181,10 +183,15 @@ impl Undelete {
 }
 
 /// Many memberships take longer than the request waits.
-async fn wait_for_memberships(client: &Client, output: &Output) -> Result<(), Failure> {
+async fn wait_for_memberships(client: &Client, output: &Output, limit: Duration) -> Result<(), Failure> {
+    let deadline = Instant::now() + limit;
     if client.undo().await?.running {
         output.note("waiting for the memberships; they also come back if you interrupt this");
         while client.undo().await?.running {
+            if Instant::now() >= deadline {
+                let why = "the cluster is still working on this or another deletion";
+                return Err(Failure::unavailable(why.to_owned()));
+            }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
@@ -223,5 +230,18 @@ mod tests {
         let (client, output) = (testing::client(&url), Output::new(Format::Json));
         undelete.run("room", &client, &output).await.unwrap();
         assert_eq!(POLLS.load(Ordering::Relaxed), 3);
+    }
+
+    #[tokio::test]
+    async fn the_wait_for_memberships_has_a_limit() {
+        static POLLS: AtomicU32 = AtomicU32::new(0);
+        let url = testing::serve(|_, _, _| {
+            let running = POLLS.fetch_add(1, Ordering::Relaxed) < 10;
+            Some((200, json!({"within_ms": 1, "within_ms_max": 1, "running": running})))
+        })
+        .await;
+        let (client, output) = (testing::client(&url), Output::new(Format::Json));
+        let waited = wait_for_memberships(&client, &output, Duration::ZERO).await;
+        assert!(waited.unwrap_err().text().contains("still working"));
     }
 }

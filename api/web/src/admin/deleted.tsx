@@ -52,13 +52,26 @@ export function Deleted(): VNode {
 }
 
 const POLL_INTERVAL_MS = 500;
+/** Other deletions can keep the cluster busy, so the wait has a limit. */
+const MEMBERSHIPS_WAIT_MS = 10_000;
+
+/** Returns whether the memberships came back in time. */
+async function waitForMemberships(): Promise<boolean> {
+  const deadline = performance.now() + MEMBERSHIPS_WAIT_MS;
+  while ((await chat.quorate.admin.undo()).running) {
+    if (performance.now() >= deadline) return false;
+    await new Promise((done) => setTimeout(done, POLL_INTERVAL_MS));
+  }
+  return true;
+}
 
 function Entry({ of, onChange }: { of: Deletion; onChange: () => void }): VNode {
   const { deletion, kind, name, title, by, deleted_at, until } = of;
   const undelete = async (newName?: string) => {
     await chat.quorate.admin.undelete(deletion, { name: newName });
-    while ((await chat.quorate.admin.undo()).running) await new Promise((done) => setTimeout(done, POLL_INTERVAL_MS));
-    return t.isBack(newName ?? name);
+    // The undelete is committed, so a failed wait is no error.
+    const isComplete = await waitForMemberships().catch(() => false);
+    return isComplete ? t.isBack(newName ?? name) : t.isComingBack(newName ?? name);
   };
   const askForName = (error: unknown) => {
     if (!(error instanceof QuorateError && error.code === "already_exists")) {

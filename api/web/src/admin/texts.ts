@@ -110,6 +110,7 @@ const en = {
   takenSince: (name: string) => `The name ${name} is taken`,
   otherName: "Another name, without spaces or slashes",
   isBack: (name: string) => `${name} is back.`,
+  isComingBack: (name: string) => `${name} is coming back. Memberships may still be missing.`,
 
   checkAgain: "Check again",
   findings: (count: number) =>
@@ -249,6 +250,7 @@ const zh: typeof en = {
   takenSince: (name) => `名称 ${name} 已被使用`,
   otherName: "新名称（不含空格或斜杠）",
   isBack: (name) => `已恢复 ${name}。`,
+  isComingBack: (name) => `正在恢复 ${name}。部分成员关系可能尚未恢复。`,
 
   checkAgain: "重新检查",
   findings: (count) => (count === 0 ? "没有发现问题。" : `发现 ${count} 个问题。`),
