@@ -53,7 +53,7 @@ pub(super) fn routes(table: Table) -> Table {
             )
             .optional_body()
             .volatile_entity()
-            .errors(&[Code::Conflict, Code::PositionExpired]),
+            .errors(&[Code::Conflict, Code::PositionExpired, Code::Invalid]),
             put,
         )
         .add(
