@@ -107,7 +107,7 @@ pub(super) fn in_header(name: &HeaderName, operation: &Operation) -> Value {
         ),
         name if *name == header::IF_MATCH => (
             "If-Match",
-            json!({"type": "string", "pattern": "^(\\*|(W/)?\"[^\" ]*\"( *, *(W/)?\"[^\" ]*\")*)$"}),
+            json!({"type": "string", "pattern": r#"^(\*|(W/)?"[!#-~]*"( *, *(W/)?"[!#-~]*")*)$"#}),
             "Write only if the entity has one of these ETags or, with `*`, if it exists. Weak ETags never match.",
         ),
         name if *name == header::IF_NONE_MATCH && operation.method == http::Method::GET => (
@@ -176,8 +176,8 @@ pub(super) fn response_header(name: &HeaderName) -> (&'static str, Value) {
         ),
         name if *name == header::ETAG => (
             "ETag",
-            json!({"type": "string", "pattern": "^\"[0-9a-f]+\"$"}),
-            "The entity's revision, or a file's digest, quoted.",
+            json!({"type": "string", "pattern": "^(W/)?\"[0-9a-f]+\"$"}),
+            "The entity's revision, or a file's digest, quoted. Only the files of the page have weak ETags.",
         ),
         name if *name == header::CONTENT_RANGE => {
             ("Content-Range", json!({"type": "string"}), "`bytes FIRST-LAST/TOTAL`.")

@@ -281,15 +281,13 @@ impl JsonSchema for LockData {
         "LockData".into()
     }
 
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        let inner = generator.subschema_for::<AnyValue>();
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({
-            "description": "Any JSON value except null, at most 4 KiB as compact JSON and 64 levels deep.",
+            "description": "Any JSON value except null, at most 4 KiB as compact JSON and 64 levels deep. In an \
+                            election, its numbers must be between -2^53 and 2^53.",
             "type": ["boolean", "number", "string", "array", "object"],
-            "minimum": -(NUMBER_MAX as i64),
-            "maximum": NUMBER_MAX,
-            "items": inner,
-            "additionalProperties": inner,
+            "items": {},
+            "additionalProperties": {},
             "examples": [{"host": "a.example.org"}],
         })
     }
