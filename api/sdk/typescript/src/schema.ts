@@ -1753,7 +1753,7 @@ export interface paths {
         };
         /**
          * List the threads that the caller follows
-         * @description Sorted by the latest reply, newest first.
+         * @description Sorted by the latest reply, newest first. Continue while there is a `next_cursor`, even if a page is not full. `unread=true` lists the threads that count in `thread_unread`.
          */
         get: operations["listFollowedThreads"];
         put?: never;
@@ -2417,7 +2417,7 @@ export interface paths {
         get?: never;
         /**
          * Add a member, or change a member's role
-         * @description If `role` is omitted, a member keeps their role. A new one gets `member`, or the role of their power level in a room that a Matrix client created. The user is only invited (202) if the policy or such a room requires it.
+         * @description If `role` is omitted, a member keeps their role. A new one gets `member`, or the role of their power level in a room that a Matrix client created. The user is only invited (202) if the policy or such a room requires it. An invitation ignores `role`: set it after the user has joined.
          */
         put: operations["putMember"];
         post?: never;
@@ -3393,13 +3393,13 @@ export interface paths {
         get?: never;
         /**
          * Create or replace a group of users
-         * @description For admins.
+         * @description For admins. The names `here` and `room` are reserved.
          */
         put: operations["putUserGroup"];
         post?: never;
         /**
          * Delete a group of users
-         * @description For admins.
+         * @description For admins. The names `here` and `room` are reserved.
          */
         delete: operations["deleteUserGroup"];
         options?: never;
@@ -3414,7 +3414,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List or search the users, or look them up by name or id */
+        /**
+         * List or search the users, or look them up by name or id
+         * @description `q`, `limit` and `cursor` cannot be combined with `name` or `id`. One request looks up at most 100 names and ids in all.
+         */
         get: operations["listUsers"];
         put?: never;
         /**
@@ -3778,11 +3781,16 @@ export interface components {
         AppleCredentials: {
             /** @description The text of the `.p8` file. */
             key: string;
+            /** @example ABC123DEFG */
             key_id: string;
             /** @description Whether to use Apple's sandbox, as builds from Xcode need. */
             sandbox?: boolean;
+            /** @example DEF123GHIJ */
             team_id: string;
-            /** @description The app's bundle ID. */
+            /**
+             * @description The app's bundle ID, without the team ID in front.
+             * @example org.example.chat
+             */
             topic: string;
         };
         /**
@@ -3906,7 +3914,10 @@ export interface components {
             sender?: components["schemas"]["Name"];
             sent_at?: components["schemas"]["GivenTime"];
             text: components["schemas"]["Text"];
-            /** @description The seq of a thread's root message, to send this message as a reply in that thread. */
+            /**
+             * @description The seq of a thread's root message, to send this message as a reply in that thread. Such a reply cannot mention
+             *     `"room"`.
+             */
             thread?: components["schemas"]["MessageSeq"];
         };
         /** @description A user whom the caller has blocked. */
@@ -3934,6 +3945,7 @@ export interface components {
             room?: components["schemas"]["Name"];
         };
         /**
+         * Format: quorate-title
          * @description A human-readable reason: up to 1024 bytes without control characters.
          * @example the mail server is down
          */
@@ -4076,7 +4088,7 @@ export interface components {
             code: components["schemas"]["FactorCode"];
             device?: components["schemas"]["Device"];
             password: components["schemas"]["Password"];
-            user: components["schemas"]["Name"];
+            user: components["schemas"]["SignInName"];
         };
         /** @description Proof of who the caller is. Set exactly one field. `password` is only for users without a second factor. */
         Confirmation: {
@@ -4184,6 +4196,7 @@ export interface components {
             room?: components["schemas"]["Name"];
         };
         /**
+         * Format: quorate-delivery
          * @description The `id` of a delivery.
          * @example 12-1
          */
@@ -4306,6 +4319,7 @@ export interface components {
             late: components["schemas"]["DeliveryId"][];
         };
         /**
+         * Format: quorate-code
          * @description The six digits that an authenticator app shows, or a recovery code. Blanks and hyphens are ignored.
          * @example 123456
          */
@@ -4587,7 +4601,8 @@ export interface components {
             next_cursor?: string;
         };
         /**
-         * @description An `http://` or `https://` URL. Its host must be public, or allowed by the nodes' settings.
+         * Format: quorate-hook-url
+         * @description An `http://` or `https://` URL without a user or password. Its host must be public, or allowed by the nodes' settings.
          * @example https://crm.example.com/chat
          */
         HookUrl: string;
@@ -4672,7 +4687,8 @@ export interface components {
             rev: components["schemas"]["Rev"];
         };
         /**
-         * @description The address of a service instance: `host:port`.
+         * Format: quorate-peer-addr
+         * @description The address of a service instance: `host:port`, with a port from 1 to 65535. An IPv6 address is in brackets.
          * @example 10.0.0.5:8080
          */
         InstanceAddress: string;
@@ -4720,7 +4736,7 @@ export interface components {
         };
         /** @description An invitation by e-mail. Its link works once. */
         InviteMail: {
-            email: components["schemas"]["Email"];
+            email: components["schemas"]["MailAddress"];
             /** @description `user` if absent. */
             role?: components["schemas"]["InviteRole"];
             rooms?: components["schemas"]["Name"][];
@@ -4778,6 +4794,7 @@ export interface components {
             invited: components["schemas"]["Invited"][];
         };
         /**
+         * Format: quorate-issuer
          * @description A system that signs users in, as named by the `iss` claim of its tokens: 1 to 512 bytes.
          * @example https://login.example.org
          */
@@ -4788,6 +4805,7 @@ export interface components {
          */
         Join: "open" | "invite";
         /**
+         * Format: quorate-jwt
          * @description A JSON Web Token (RFC 7519) from an issuer that the nodes are configured to trust.
          * @example eyJhbGciOiJIUzI1NiJ9.e30.c2ln
          */
@@ -4866,13 +4884,13 @@ export interface components {
             lock: components["schemas"]["Name"];
         };
         /**
-         * @description Any JSON value except null, at most 4 KiB as compact JSON and 64 levels deep.
+         * @description Any JSON value except null, at most 4 KiB as compact JSON and 64 levels deep. In an election, its numbers must be between -2^53 and 2^53.
          * @example {
          *       "host": "a.example.org"
          *     }
          */
-        LockData: boolean | number | string | components["schemas"]["AnyValue"][] | {
-            [key: string]: components["schemas"]["AnyValue"];
+        LockData: boolean | number | string | unknown[] | {
+            [key: string]: unknown;
         };
         /** @description The events of `GET /v1/locks/{lock}/stream`. Each property is named after an event and describes its `data`. */
         LockEvents: {
@@ -4927,8 +4945,13 @@ export interface components {
             from: components["schemas"]["Position"];
             to: components["schemas"]["Position"];
         };
+        /**
+         * @description An email address to which the nodes can send: plain ASCII, without quotes or a display name.
+         * @example alice@example.org
+         */
+        MailAddress: string;
         MailRecipient: {
-            email: components["schemas"]["Email"];
+            email: components["schemas"]["MailAddress"];
         };
         MailServer: {
             base_url: string;
@@ -5152,6 +5175,7 @@ export interface components {
             /** @description Whether only the service may create these users or aliases. */
             exclusive: boolean;
             /**
+             * Format: quorate-regex
              * @description A regular expression that matches at the beginning of an id.
              * @example @irc_.*
              */
@@ -5168,7 +5192,7 @@ export interface components {
         /** @description The fields of an application service's registration file, without its `id`. */
         NewAppService: {
             /**
-             * @description The token with which the service calls the nodes.
+             * @description The token with which the service calls the nodes. It must not look like a token of this cluster.
              * @example a-long-random-text
              */
             as_token: string;
@@ -5178,6 +5202,7 @@ export interface components {
              */
             hs_token: string;
             /**
+             * @description The three lists may have at most 32 entries together.
              * @default {
              *       "aliases": [],
              *       "rooms": [],
@@ -5192,7 +5217,7 @@ export interface components {
             /** @description Whether the service gets receipts, typing and presence. It is ignored below cluster version 6. */
             receive_ephemeral?: boolean;
             /**
-             * @description The service's own user, who is created if necessary.
+             * @description The service's own user, who is created if necessary. It must not begin with `deleted/`.
              * @example bridge
              */
             sender_localpart: string;
@@ -5208,7 +5233,10 @@ export interface components {
             every_ms: number;
             /** @description How long a base and the log after it are kept. It is at least twice `every_ms`, and at most 3660 days. */
             keep_ms: number;
-            /** @description `s3://BUCKET/PREFIX`, or the absolute path of a directory that all nodes share. */
+            /**
+             * Format: quorate-backup-place
+             * @description `s3://BUCKET/PREFIX`, or the absolute path of a directory that all nodes share.
+             */
             place: string;
         };
         /** @description The duration and reason of a ban. In Rust, start from `Default::default()`, because later versions may add fields. */
@@ -5280,24 +5308,49 @@ export interface components {
             leader: number;
         };
         NewMailServer: {
-            /** @description The URL of the chat page. Links in mails lead there. */
+            /**
+             * Format: quorate-base-url
+             * @description The URL of the chat page. Links in mails lead there.
+             *     It must not contain `@`, `?` or `#`.
+             * @example https://example.org
+             */
             base_url: string;
             /** @description How long a message stays unread before it causes a digest: 15 minutes by default, a day at most. 0 turns digests off. */
             digest_after_ms?: number;
+            /**
+             * Format: quorate-host
+             * @description A host name or an IP address, without a port.
+             * @example smtp.example.org
+             */
             host: string;
-            /** @description Required with `user`. It is never shown again. */
+            /**
+             * Format: quorate-mail-login
+             * @description Required with `user`. It is never shown again.
+             */
             password?: string;
             /** @description Defaults to 587 for `starttls`, 465 for `tls` and 25 for `none`. */
             port?: number;
-            /** @description `starttls` (the default), `tls` or `none`. */
+            /**
+             * @description `starttls` (the default), `tls` or `none`.
+             * @example starttls
+             */
             security?: string;
-            /** @description The sender, such as `Chat <chat@example.org>`. */
+            /**
+             * Format: quorate-mailbox
+             * @description The sender, such as `Chat <chat@example.org>`.
+             * @example chat@example.org
+             */
             sender: string;
+            /**
+             * Format: quorate-mail-login
+             * @description Required with `password`. It cannot be combined with the security `none`.
+             */
             user?: string;
         };
         NewMatrix: {
             /**
-             * @description A domain in lower case, with an optional port. It cannot be changed later.
+             * Format: quorate-server-name
+             * @description A domain in lower case, with an optional port from 1 to 65535. It cannot be changed later.
              * @example example.com
              */
             server_name: string;
@@ -5317,7 +5370,10 @@ export interface components {
             /** @description Whether text will be appended to the message until an edit finishes it. */
             streaming?: boolean;
             text: components["schemas"]["Text"];
-            /** @description The seq of a thread's root message, to send this message as a reply in that thread. */
+            /**
+             * @description The seq of a thread's root message, to send this message as a reply in that thread. Such a reply cannot mention
+             *     `"room"`.
+             */
             thread?: components["schemas"]["MessageSeq"];
         };
         /** @description A node to add to the cluster, optionally replacing another. */
@@ -5325,8 +5381,12 @@ export interface components {
             /** @description The node's URL for clients: `http://host:port`, or `https://host:port` from cluster version 4 on. */
             client_url: components["schemas"]["ClientUrl"];
             id: components["schemas"]["NodeId"];
-            /** @description The node's address for other nodes: `host:port`. */
+            /**
+             * @description The node's address for other nodes: `host:port`.
+             *     It must differ from the address in `client_url`.
+             */
             peer_addr: components["schemas"]["PeerAddr"];
+            /** @description The node to replace. It must differ from `id`. */
             replaces?: components["schemas"]["NodeId"];
         };
         NewPasskey: {
@@ -5356,8 +5416,11 @@ export interface components {
             firebase?: components["schemas"]["FirebaseCredentials"];
             /** @description Whether to leave the text, the room's title and the file's name out of what Firebase or Apple receives. */
             hide_text?: boolean;
-            /** @description A URL to use instead of Firebase's or Apple's. The server must speak HTTP/2. */
-            url?: string;
+            /**
+             * @description A URL to use instead of Firebase's or Apple's. The server must speak HTTP/2.
+             *     The URL has no query or fragment. It needs HTTPS, unless its host is a private IP address.
+             */
+            url?: components["schemas"]["PushUrl"];
         };
         /**
          * @description A request to redact one user's messages in a room. Set either `sender` or `sender_id`. In Rust, start from
@@ -5377,6 +5440,7 @@ export interface components {
             attributes?: components["schemas"]["Attributes"];
             kind: components["schemas"]["RoomKind"];
             members?: components["schemas"]["Name"][];
+            /** @description It must not be `.` or `..`, or contain invisible characters. */
             room: components["schemas"]["Name"];
             title?: components["schemas"]["Title"];
         };
@@ -5385,19 +5449,19 @@ export interface components {
             message: components["schemas"]["NewMessage"];
             room: components["schemas"]["Name"];
             /** @description At most 366 days ahead. Without it, the message is due now. */
-            send_at?: components["schemas"]["Time"];
+            send_at?: components["schemas"]["GivenTime"];
         };
         /** @description A request to sign in with a password. */
         NewSession: {
             /** @description A label for the session, such as the name of the device. */
             device?: components["schemas"]["Device"];
             password: components["schemas"]["Password"];
-            user: components["schemas"]["Name"];
+            user: components["schemas"]["SignInName"];
         };
         /** @description Short-lived data for the members of a room. It is never stored. */
         NewSignal: {
             /** @description Any JSON of up to 16 KiB. */
-            data?: unknown;
+            data?: components["schemas"]["AnyValue"];
             /** @description The only member who gets the signal. If absent, it is for all members. Required above 1000 members. */
             to?: components["schemas"]["Name"];
             /** @description A name that the app chooses. */
@@ -5405,14 +5469,22 @@ export interface components {
         };
         /** @description The terms of a suspension. In Rust, start from `Default::default()`, because later versions may add fields. */
         NewSuspension: {
-            /** @description The reason, which the suspended user sees. It must not be empty. */
-            reason: components["schemas"]["Title"];
+            /**
+             * Format: quorate-suspension-reason
+             * @description The reason, which the suspended user sees: 1 to 1024 bytes without control characters.
+             * @example spam
+             */
+            reason: string;
             /** @description The time at which the suspension ends. If absent, it lasts until an admin lifts it. */
             until?: components["schemas"]["GivenTime"];
         };
         /** @description An authenticator app's secret, and a code that it shows now. */
         NewTotp: {
             code: components["schemas"]["FactorCode"];
+            /**
+             * Format: quorate-totp-secret
+             * @description At least 16 bytes in base32.
+             */
             secret: string;
         };
         NewUndo: {
@@ -5537,7 +5609,7 @@ export interface components {
          */
         PasskeyStart: {
             password?: components["schemas"]["Password"];
-            user?: components["schemas"]["Name"];
+            user?: components["schemas"]["SignInName"];
         };
         /**
          * Format: quorate-password
@@ -5571,10 +5643,15 @@ export interface components {
             /** @description The name under which an admin has stored the app's credentials. */
             app: components["schemas"]["Name"];
             /** @description The registration token of Firebase, or Apple's device token in hexadecimal. */
-            token: string;
+            token: components["schemas"]["PhoneToken"];
             /** @description The token of Apple's PushKit, to which notifications of incoming calls are sent. */
-            voip_token?: string;
+            voip_token?: components["schemas"]["PhoneToken"];
         };
+        /**
+         * @description The token by which Firebase or Apple knows an app on a phone.
+         * @example 3f2a9c0b
+         */
+        PhoneToken: string;
         Pin: {
             message: components["schemas"]["Message"];
             pinned_at: components["schemas"]["Time"];
@@ -5628,6 +5705,7 @@ export interface components {
             admin_second_factor?: boolean;
             confirm_password?: boolean;
             guest_issuers?: components["schemas"]["Issuer"][];
+            /** @description Their `rooms_per_day` can only be 0, because guests own no rooms. */
             guests?: components["schemas"]["RightsPatch"];
             issuer_passwords?: boolean;
             password_chars_min?: number;
@@ -5645,6 +5723,7 @@ export interface components {
          */
         PollWait: number;
         /**
+         * Format: quorate-position
          * @description An opaque marker for a point in the store's history of changes. A client passes it back to resume a stream or feed from that point.
          * @example 1.1.907
          */
@@ -5761,17 +5840,18 @@ export interface components {
             exclusive?: boolean;
             phone?: components["schemas"]["Phone"];
             /**
+             * Format: quorate-push-secret
              * @description The secret that signs the requests to `url`, in the same way as for hooks: `whsec_` and 24 to 64 random bytes in
-             *     base64.
+             *     base64. It requires `url`.
              */
             secret?: string;
             /** @description The URL of a web hook, to which each notification is posted as JSON. */
-            url?: string;
+            url?: components["schemas"]["PushUrl"];
             web_push?: components["schemas"]["WebPush"];
         };
         PushTest: {
             /** @description The token of the phone that gets the test notification. */
-            token: string;
+            token: components["schemas"]["PhoneToken"];
         };
         PushTestResult: {
             /** @description Whether the service has accepted the notification. */
@@ -5779,6 +5859,12 @@ export interface components {
             /** @description Why the notification was not accepted, and what to check. */
             reason?: string;
         };
+        /**
+         * Format: quorate-push-url
+         * @description An HTTP or HTTPS URL of up to 2048 bytes, without white space, a user or a password. Its host must be public, or allowed by the nodes' settings.
+         * @example https://example.org/push
+         */
+        PushUrl: string;
         PutCandidate: {
             /** @description Data for others to read, such as the candidate's address. */
             data?: components["schemas"]["LockData"];
@@ -5827,11 +5913,15 @@ export interface components {
         /** @description A daily period without notifications. It may span midnight. */
         QuietHours: {
             /** @description The start time, such as `22:00`. */
-            from: string;
-            /** @description The time zone, such as `Europe/Berlin`. */
+            from: components["schemas"]["TimeOfDay"];
+            /**
+             * Format: quorate-time-zone
+             * @description The time zone, such as `Europe/Berlin`.
+             * @example Europe/Berlin
+             */
             time_zone: string;
-            /** @description The end time, such as `07:00`. */
-            to: string;
+            /** @description The end time, such as `07:00`. It must differ from `from`. */
+            to: components["schemas"]["TimeOfDay"];
         };
         /** @description A reaction to a message, and the number of users who reacted with it. */
         Reaction: {
@@ -5896,8 +5986,8 @@ export interface components {
         };
         /** @description The message numbers up to which the caller has received and read a room's messages. */
         Receipt: {
-            delivered?: components["schemas"]["MessageSeq"];
-            read?: components["schemas"]["MessageSeq"];
+            delivered?: components["schemas"]["Seq"];
+            read?: components["schemas"]["Seq"];
         };
         /** @description The message numbers up to which a member has received and read the room's messages. */
         ReceiptChange: {
@@ -5941,6 +6031,7 @@ export interface components {
             key: components["schemas"]["RecordKey"];
         };
         /**
+         * Format: quorate-record-key
          * @description The key of a record: any text of 1 to 256 bytes.
          * @example longjing
          */
@@ -6023,6 +6114,14 @@ export interface components {
             /** @description The number of dead letters that remain. */
             left: number;
             requeued: number;
+        };
+        ResetRecipient: {
+            /**
+             * Format: quorate-email
+             * @description The user's email address. White space around it is ignored.
+             * @example alice@example.org
+             */
+            email: string;
         };
         /** @description The limits on a room's history. Messages beyond either limit are deleted after a delay. */
         Retention: {
@@ -6339,6 +6438,12 @@ export interface components {
             /** @description Whether anybody may create an account. */
             sign_up: boolean;
         };
+        /**
+         * Format: quorate-name
+         * @description A user's name or email address. White space around it is ignored.
+         * @example alice
+         */
+        SignInName: string;
         /** @description The `signal` event of a feed. */
         Signal: {
             data?: unknown;
@@ -6461,7 +6566,10 @@ export interface components {
             /** @description Whether text will be appended to the message until an edit finishes it. */
             streaming?: boolean;
             text: components["schemas"]["Text"];
-            /** @description The seq of a thread's root message, to send this message as a reply in that thread. */
+            /**
+             * @description The seq of a thread's root message, to send this message as a reply in that thread. Such a reply cannot mention
+             *     `"room"`.
+             */
             thread?: components["schemas"]["MessageSeq"];
             /** @description The equivalent of the `Request-Timeout-Ms` header. */
             timeout_ms?: number;
@@ -6501,11 +6609,13 @@ export interface components {
             type: string;
         };
         /**
+         * Format: quorate-start
          * @description Where to begin: `now`, `start` (the oldest change that is kept), or the position from an earlier response.
          * @example start
          */
         StartPosition: string;
         /**
+         * Format: quorate-subject
          * @description A user's id at an issuer, as given by the `sub` claim of its tokens: 1 to 255 bytes.
          * @example 248289761001
          */
@@ -6659,7 +6769,7 @@ export interface components {
         };
         ThreadRead: {
             /** @description The seq of the last reply that the caller has read. */
-            seq: components["schemas"]["MessageSeq"];
+            seq: components["schemas"]["Seq"];
         };
         /** @description A request to finish a sign-in with OpenID Connect. */
         TicketSession: {
@@ -6675,6 +6785,11 @@ export interface components {
          * @example 2026-01-31T12:00:00.000Z
          */
         Time: string;
+        /**
+         * @description A time of day, from `00:00` to `23:59`.
+         * @example 22:00
+         */
+        TimeOfDay: string;
         /**
          * Format: quorate-title
          * @description A line of text: up to 1024 bytes without control characters.
@@ -6707,6 +6822,7 @@ export interface components {
         /** @description A condition on a record, user, room, message or lock. Set either `rev` or `absent: true`. */
         TxnCondition: {
             absent?: boolean;
+            /** @description The path of a record, user, room, message or lock, without a query. */
             path: components["schemas"]["TxnPath"];
             rev?: components["schemas"]["Rev"];
         };
@@ -6714,6 +6830,7 @@ export interface components {
         TxnMethod: "POST" | "PUT" | "PATCH" | "DELETE";
         /** @description One write in a transaction, with the same method, path and body as a separate request. */
         TxnOperation: {
+            /** @description It must match the schema of the route. Omit it if the route takes no body. */
             body?: components["schemas"]["AnyValue"];
             method: components["schemas"]["TxnMethod"];
             path: components["schemas"]["TxnPath"];
@@ -6727,6 +6844,7 @@ export interface components {
             succeeded: boolean;
         };
         /**
+         * Format: quorate-txn-path
          * @description The path of one operation in a transaction. It is percent-encoded as if the operation were sent as a separate request.
          * @example /v1/records/stock/longjing
          */
@@ -6761,6 +6879,11 @@ export interface components {
             /** @description The first message to read again. */
             seq: components["schemas"]["MessageSeq"];
         };
+        /**
+         * @description The token in the unsubscribe link of a mail.
+         * @example 3f2a9c0b
+         */
+        UnsubscribeToken: string;
         User: {
             attributes?: components["schemas"]["Attributes"];
             /** @description The URL of a picture, or the id of an uploaded file. */
@@ -6849,12 +6972,17 @@ export interface components {
         };
         /** @description The result of a browser's `PushSubscription.toJSON()`. Other fields are ignored. */
         WebPush: {
-            endpoint: string;
+            endpoint: components["schemas"]["PushUrl"];
             keys: components["schemas"]["WebPushKeys"];
         };
         /** @description The keys of a Web Push subscription, both in base64url. */
         WebPushKeys: {
+            /** @description 16 bytes. */
             auth: string;
+            /**
+             * Format: quorate-p256-point
+             * @description An uncompressed P-256 point.
+             */
             p256dh: string;
         };
         ChangeData: {
@@ -7002,7 +7130,7 @@ export interface components {
         /** @description The session's number. */
         "path-session": number;
         /** @description The token from the unsubscribe link in a digest mail. */
-        "path-token": string;
+        "path-token": components["schemas"]["UnsubscribeToken"];
         /** @description The secret part of the hook's URL. */
         "path-token-of-postIncoming": string;
         /** @description The user's name, percent-encoded. */
@@ -7045,9 +7173,9 @@ export interface components {
         "query-height": number;
         /** @description A user id to look up. Works like `name`, and can be combined with it. */
         "query-id": number[];
-        /** @description With `erase=true`, the user's id. It allows erasing a user whose account is already deleted. */
+        /** @description The user's id. It requires `erase=true`, and allows erasing a user whose account is already deleted. */
         "query-id-of-deleteUser": number;
-        /** @description With `erase=true`, the user's id. It allows erasing a user whose account is already deleted. */
+        /** @description The user's id. It requires `erase=true`, and allows erasing a user whose account is already deleted. */
         "query-id-of-deleteUserUnderApi": number;
         /** @description List only the erasure of the user with this id. */
         "query-id-of-listErasures": number;
@@ -7065,7 +7193,7 @@ export interface components {
         "query-link": string;
         /** @description A user name to look up. May be repeated. Unknown users are left out, and the response has only one page. */
         "query-name": string[];
-        /** @description The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes. */
+        /** @description The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes. It must not be `.` or `..`. */
         "query-name-of-a-file": string;
         /** @description A member, a group of users, or `here` for the members who are online. Letter case is ignored. May be repeated. Above 10,000 members, `here` is unknown and a member's name must be exact. */
         "query-name-of-lookUpMentions": string[];
@@ -7081,7 +7209,7 @@ export interface components {
         "query-prefix": string;
         /** @description Also deliver the `presence` events of these users (at most 500). */
         "query-presence": string[];
-        /** @description If `true`, list the rooms that anybody may join. */
+        /** @description If `true`, list the rooms that anybody may join. This cannot be combined with `all=true` or `attribute`. */
         "query-public": "true" | "false";
         /** @description Without `room`, also search the public rooms that the caller may read and has not joined. */
         "query-public-of-search": "true" | "false";
@@ -7091,7 +7219,7 @@ export interface components {
         "query-q-of-listRooms": string;
         /** @description Words that a message must all contain, in its text or in the names of its files. Case and accents are ignored. Put a phrase in double quotes. `word*` finds words by their beginning. It may be empty if `sender`, `before`, `after`, `has_file` or `attribute` is given. */
         "query-q-of-search": string;
-        /** @description The reason for breaking the lock. It is reported to the holders. */
+        /** @description The reason for breaking the lock. It is reported to the holders. Only with `force=true`. */
         "query-reason": string;
         /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
         "query-redirect": "true" | "false";
@@ -7099,7 +7227,7 @@ export interface components {
         "query-return_to": string;
         /** @description The room whose call you have joined. */
         "query-room": string;
-        /** @description Only this room. */
+        /** @description Only this room. It cannot be combined with `attribute`. */
         "query-room-of-getOverview": string;
         /** @description Return only the changes of this room. */
         "query-room-of-listChanges": string;
@@ -7113,7 +7241,7 @@ export interface components {
         "query-state": "pending" | "failed" | "delivered";
         /** @description The `sub` claim of the identity's JWTs. */
         "query-subject": string;
-        /** @description The fencing token of the grant. Required unless `force=true`. */
+        /** @description The fencing token of the grant. Give either this or `force=true`. */
         "query-token": number;
         /** @description If `true`, list only the threads that count in the caller's `thread_unread` or `thread_mentions`. */
         "query-unread": "true" | "false";
@@ -7129,7 +7257,7 @@ export interface components {
         "query-user-of-listSessions": string;
         /** @description The user whose reaction is removed, instead of the caller's. */
         "query-user-of-unreact": string;
-        /** @description Like `user`, but by id, which also works for a deleted user. */
+        /** @description Like `user`, but by id, which also works for a deleted user. Give at most one of the two. */
         "query-user_id": number;
         /** @description Also show the node's id, its Raft state, the leader and the term. */
         "query-verbose": "" | "true" | "false";
@@ -8398,7 +8526,7 @@ export interface operations {
     uploadFile: {
         parameters: {
             query?: {
-                /** @description The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes. */
+                /** @description The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes. It must not be `.` or `..`. */
                 name?: components["parameters"]["query-name-of-a-file"];
             };
             header?: never;
@@ -8961,11 +9089,11 @@ export interface operations {
             query?: {
                 /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
-                /** @description The fencing token of the grant. Required unless `force=true`. */
+                /** @description The fencing token of the grant. Give either this or `force=true`. */
                 token?: components["parameters"]["query-token"];
                 /** @description If `true`, take the lock away from all holders. For admins and services. Requires `reason`. */
                 force?: components["parameters"]["query-force"];
-                /** @description The reason for breaking the lock. It is reported to the holders. */
+                /** @description The reason for breaking the lock. It is reported to the holders. Only with `force=true`. */
                 reason?: components["parameters"]["query-reason"];
             };
             header?: never;
@@ -9074,7 +9202,7 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["MailRecipient"];
+                "application/json": components["schemas"]["ResetRecipient"];
             };
         };
         responses: {
@@ -10223,7 +10351,7 @@ export interface operations {
                 limit?: components["parameters"]["query-limit"];
                 /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
-                /** @description Only this room. */
+                /** @description Only this room. It cannot be combined with `attribute`. */
                 room?: components["parameters"]["query-room-of-getOverview"];
                 /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. Invitations are left out. Continue while there is a `next_cursor`, even if a page is not full. */
                 attribute?: components["parameters"]["query-attribute-of-getOverview"];
@@ -10770,7 +10898,7 @@ export interface operations {
                 cursor?: components["parameters"]["query-cursor"];
                 /** @description If `true`, list all rooms, not only the caller's. For admins. */
                 all?: components["parameters"]["query-all"];
-                /** @description If `true`, list the rooms that anybody may join. */
+                /** @description If `true`, list the rooms that anybody may join. This cannot be combined with `all=true` or `attribute`. */
                 public?: components["parameters"]["query-public"];
                 /** @description Only rooms for which each of these words begins a word of their name or title. Case and accents are ignored. With `public=true`, any part of the name or title matches too. Continue while there is a `next_cursor`, even if a page is not full. */
                 q?: components["parameters"]["query-q-of-listRooms"];
@@ -11897,7 +12025,7 @@ export interface operations {
                 redirect?: components["parameters"]["query-redirect"];
                 /** @description The user whose reaction is removed, instead of the caller's. */
                 user?: components["parameters"]["query-user-of-unreact"];
-                /** @description Like `user`, but by id, which also works for a deleted user. */
+                /** @description Like `user`, but by id, which also works for a deleted user. Give at most one of the two. */
                 user_id?: components["parameters"]["query-user_id"];
             };
             header?: never;
@@ -13303,7 +13431,7 @@ export interface operations {
                 redirect?: components["parameters"]["query-redirect"];
                 /** @description If `true`, also erase the user's content and name. docs/api/erasure.md lists what stays. For admins. The response is 202, and `listErasures` shows the progress. */
                 erase?: components["parameters"]["query-erase"];
-                /** @description With `erase=true`, the user's id. It allows erasing a user whose account is already deleted. */
+                /** @description The user's id. It requires `erase=true`, and allows erasing a user whose account is already deleted. */
                 id?: components["parameters"]["query-id-of-deleteUser"];
             };
             header?: never;

@@ -2885,6 +2885,10 @@ class Requeued(TypedDict):
     requeued: int
 
 
+class ResetRecipient(TypedDict):
+    email: str
+
+
 class RetentionPatch(TypedDict):
     age_ms: NotRequired[int | None]
     messages: NotRequired[int | None]
