@@ -176,6 +176,13 @@ describe("writing in the page", LONG, async () => {
     await button(page, "Older").click();
     await button(page, "Newer").waitFor();
     await page.getByRole("main").getByText("Look here").waitFor();
+    // A node returns an empty page only after hundreds of threads, so the test puts one before the real page.
+    await page.route("**/v1/me/threads?*", (route) => {
+      const url = new URL(route.request().url());
+      if (!url.searchParams.has("cursor")) return route.fulfill({ json: { threads: [], next_cursor: "next" } });
+      url.searchParams.delete("cursor");
+      return route.continue({ url: url.href });
+    });
     await button(page, /^Threads/).click();
     await page.getByRole("link", { name: "1 reply" }).click();
     await page.getByLabel("Reply in the thread").waitFor();

@@ -22,7 +22,15 @@ interface Item {
   replies?: number;
 }
 
-async function load({ quorate }: Chat, isThreads: boolean, query: MentionQuery): Promise<[Item[], string | undefined]> {
+type Page = [items: Item[], nextCursor: string | undefined];
+
+/** Loads the next page that has items. A node limits the work for one page, so it can return an empty one. */
+async function load(chat: Chat, isThreads: boolean, query: MentionQuery): Promise<Page> {
+  const [items, cursor] = await loadOne(chat, isThreads, query);
+  return items.length === 0 && cursor ? load(chat, isThreads, { ...query, cursor }) : [items, cursor];
+}
+
+async function loadOne({ quorate }: Chat, isThreads: boolean, query: MentionQuery): Promise<Page> {
   if (isThreads) {
     const { threads, next_cursor } = await quorate.mentions.threads(query);
     return [threads, next_cursor];
