@@ -5440,7 +5440,7 @@ export interface components {
             attributes?: components["schemas"]["Attributes"];
             kind: components["schemas"]["RoomKind"];
             members?: components["schemas"]["Name"][];
-            /** @description It must not be `.` or `..`, or contain invisible characters. */
+            /** @description It must not be `.` or `..`, or contain invisible characters that no script or emoji needs. */
             room: components["schemas"]["Name"];
             title?: components["schemas"]["Title"];
         };

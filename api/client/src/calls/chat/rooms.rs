@@ -103,7 +103,7 @@ pub struct Retention {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewRoom {
-    /// It must not be `.` or `..`, or contain invisible characters.
+    /// It must not be `.` or `..`, or contain invisible characters that no script or emoji needs.
     #[schemars(with = "schema::Name")]
     pub room: String,
     pub kind: RoomKind,

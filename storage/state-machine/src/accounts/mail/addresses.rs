@@ -121,7 +121,7 @@ pub(crate) fn follow<V: View>(
     add(context, user, row)
 }
 
-/// Stores whether [`add`] must leave the address out, so that an undelete and the upgrade know it too.
+/// Stores whether [`add`] must leave the address out, so that an undelete and a running migration know it too.
 pub(super) fn set_only_claimed<V: View>(
     context: &mut Context<'_, V>,
     user: UserId,
