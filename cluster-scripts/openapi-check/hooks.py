@@ -1,96 +1,146 @@
-"""Adds the constraints that the OpenAPI schema cannot express, so that Schemathesis generates meaningful requests."""
+"""Tells Schemathesis what the OpenAPI schema cannot express, so that its requests and checks are meaningful."""
 
 import re
-from datetime import datetime
+import tomllib
+from pathlib import Path
 
 import schemathesis
-from hypothesis import strategies as st
+from formats import FORMATS
+from schemathesis.core.failures import AcceptedNegativeData
+from schemathesis.openapi.checks import RejectedPositiveData
 
-# Only a few names, so that requests often refer to things that earlier requests created.
-NAMES = ["ann", "bob", "hall", "[Nick]|away", "room-7", "张三", "é", "%41"]
+EXCEPTIONS = tomllib.loads(Path(__file__).with_name("exceptions.toml").read_text())
+# With made-up values, these headers stop a request before it reaches the route's own rules.
+GUARD_HEADERS = (
+    "If-Match",
+    "If-None-Match",
+    "If-Lock",
+    "Idempotency-Key",
+    "X-Quorate-User",
+    "X-Quorate-Min-Position",
+)
+STREAM_SILENCE_SECONDS = 0.2
 
-
-def text(bytes_max, least=0):
-    """Generates text of at most `bytes_max` bytes of UTF-8. It stays short, because other tests cover the limits."""
-    any_character = st.characters(exclude_categories=("Cs",))
-    return st.text(any_character, min_size=least, max_size=bytes_max // 4 if bytes_max < 200 else 40)
-
-
-def label(bytes_max, least=0):
-    visible = st.characters(exclude_categories=("Cs", "Cc"))
-    return st.text(visible, min_size=least, max_size=min(bytes_max // 4, 40))
-
-
-def encoded(name):
-    return "".join(f"%{byte:02X}" for byte in name.encode())
-
-
-times = st.datetimes(
-    min_value=datetime(1970, 1, 1),
-    max_value=datetime(9999, 1, 1),
-).map(lambda time: time.isoformat(timespec="milliseconds") + "Z")
-
-ports = st.integers(1, 65535)
-
-for name, strategy in {
-    "quorate-name": st.sampled_from(NAMES),
-    "quorate-kind": st.sampled_from(["text", "action", "system", "notice", "张"]),
-    "quorate-text": text(1024),
-    "quorate-client-id": text(128, least=1),
-    "quorate-display-name": label(256, least=1),
-    "quorate-title": label(1024),
-    "quorate-password": text(128, least=1),
-    "quorate-owner": label(128, least=1),
-    "quorate-device": label(128, least=1),
-    "quorate-file-name": st.sampled_from(["a.txt", "茶 1.png"]),
-    "quorate-link": st.just("1.1.AAAA"),
-    "quorate-email": st.sampled_from(["ann@example.org", "a@b", "a+b@c.d"]),
-    "quorate-time": times,
-    "quorate-client-url": ports.map(lambda port: f"http://127.0.0.1:{port}"),
-    "quorate-peer-addr": ports.map(lambda port: f"127.0.0.2:{port}"),
-    "quorate-encoded-name": st.sampled_from(NAMES).map(encoded),
-    "quorate-position": st.integers(0, 20).map(lambda rev: f"1.0.{rev}"),
-    "quorate-if-lock": st.tuples(st.sampled_from(NAMES).map(encoded), st.integers(0, 100)).map(
-        lambda lock: f"{lock[0]};token={lock[1]}"
-    ),
-    # A cursor encodes a list and a name in it. These are made up, so `fix_query` drops them.
-    "quorate-cursor": st.sampled_from(["u616e6e", "r68616c6c", "m616e6e"]),
-}.items():
+for name, strategy in FORMATS.items():
     schemathesis.openapi.format(name, strategy)
+
+
+@schemathesis.hook
+def before_load_schema(context, raw_schema):
+    """Translates `x-quorate-events` into the schema of one event, which Schemathesis expects for a stream."""
+    for operations in raw_schema["paths"].values():
+        response = operations.get("get", {}).get("responses", {}).get("200", {})
+        if stream := response.get("content", {}).get("text/event-stream"):
+            events = raw_schema["components"]["schemas"][
+                stream["x-quorate-events"]["$ref"].rpartition("/")[2]
+            ]
+            stream["schema"] = {
+                "anyOf": [
+                    event_schema(*event) for event in events["properties"].items()
+                ]
+            }
+
+
+def event_schema(name, data):
+    text = {
+        "type": "string",
+        "contentMediaType": "application/json",
+        "contentSchema": data,
+    }
+    return {
+        "type": "object",
+        "required": ["event", "data"],
+        "properties": {"event": {"const": name}, "data": text},
+    }
+
+
+@schemathesis.hook
+def filter_failure(context, failure, case, response):
+    """Drops the failures that exceptions.toml lists for this operation."""
+    if isinstance(failure, RejectedPositiveData) and response.status_code == 400:
+        table, text = "refused", response.json()["detail"]
+    elif isinstance(failure, AcceptedNegativeData) and response.status_code < 300:
+        table, text = "accepted", failure.message
+    else:
+        return True
+    return not any(
+        part in text for part in EXCEPTIONS[table].get(operation_id(case), [])
+    )
+
+
+def operation_id(case):
+    return case.operation.definition.raw["operationId"]
 
 
 @schemathesis.hook
 def filter_case(context, case):
     """Drops the cases that add an unknown header, because HTTP allows such headers and the server ignores them."""
-    return not any(name.lower().startswith("x-schemathesis") for name in case.headers or {})
+    return not any(
+        name.lower().startswith("x-schemathesis") for name in case.headers or {}
+    )
 
 
 @schemathesis.hook
 def before_call(context, case, kwargs):
     """Repairs requests that match the schema but break a rule that the schema cannot express."""
     headers = case.headers or {}
-    # Raise short time-outs, because a request that times out tests nothing about the API.
-    given = str(headers.get("Request-Timeout-Ms", ""))
-    if given.isascii() and given.isdigit() and 1 <= int(given) < 5000:
+    # A request that times out tests nothing about the API, and a long wait only slows the run.
+    if is_duration(headers.get("Request-Timeout-Ms")):
         headers["Request-Timeout-Ms"] = "5000"
+    for values in (case.query, case.body):
+        if isinstance(values, dict) and is_duration(values.get("wait_ms")):
+            values["wait_ms"] = type(values["wait_ms"])(1)
     # Some generators lose the quotes around the entity tag.
     if headers.get("If-Match") == "":
         headers["If-Match"] = '"1"'
+    # This phase sends every optional header with each request.
+    if (
+        case.meta.phase.name == "coverage"
+        and case.meta.phase.data.parameter_location != "header"
+    ):
+        for name in GUARD_HEADERS:
+            headers.pop(name, None)
+    # A follower redirects a write before the rules have checked it.
+    is_random_and_valid = (
+        case.meta.phase.name == "fuzzing" and case.meta.generation.mode.is_positive
+    )
+    if (
+        not is_random_and_valid
+        and str((case.query or {}).get("redirect")).lower() == "true"
+    ):
+        del case.query["redirect"]
+    kwargs["hooks"] = {"response": end_silent_stream}
     fix_query(case.query or {})
     if isinstance(case.body, dict):
         case.body = whole_numbers(case.body)
         # A node cannot replace itself.
         if "replaces" in case.body and case.body["replaces"] == case.body.get("id"):
             del case.body["replaces"]
-    # Never remove one of the three real nodes, because it would stop answering.
-    removes = case.operation.definition.raw.get("operationId") == "removeNode"
-    if removes and str(case.path_parameters.get("id")) in ("1", "2", "3"):
+    # Never remove or refill one of the three real nodes, because it would stop answering.
+    if operation_id(case) in ("removeNode", "refillNode") and str(
+        case.path_parameters.get("id")
+    ) in ("1", "2", "3"):
         case.path_parameters["id"] = 1000
 
 
+def is_duration(value):
+    """Returns whether the value is a valid wait in milliseconds. Invalid ones must reach the node unchanged."""
+    return bool(re.fullmatch(r"[0-9]{1,5}", str(value))) and 1 <= int(value) <= 60_000
+
+
+def end_silent_stream(response, **_):
+    """Stops reading an event stream when it falls silent, because it never ends."""
+    if response.headers.get("Content-Type", "").startswith("text/event-stream"):
+        # After `Connection: close`, no public attribute leads to the socket.
+        response.raw._fp.fp.raw._sock.settimeout(STREAM_SILENCE_SECONDS)
+
+
 def fix_query(query):
+    # A read would wait until the cluster reaches the position of the document's example.
+    if query.get("position") == "1.1.907":
+        query["position"] = "1.1.3"
     # Drop a made-up cursor, because only a cursor that a list returned is valid.
-    if re.fullmatch(r"[a-z]([0-9A-Fa-f]{2})+", str(query.get("cursor", ""))):
+    if re.fullmatch(r"[A-Za-z]([0-9A-Fa-f]{2})+", str(query.get("cursor", ""))):
         del query["cursor"]
     # A page can have only one starting point.
     places = [name for name in ("after", "before", "around", "at") if name in query]
