@@ -29,7 +29,7 @@ pub struct Backup {
     /// The number of pieces. They are numbered from 1.
     pub pieces: u64,
     pub files: Vec<BackupFile>,
-    /// Absent if the node is older than version 0.2.0, and checks nothing.
+    /// Absent if the node is older than version 0.2.0, because such a node does not check backups.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub check: Option<BackupCheck>,
 }
@@ -38,9 +38,9 @@ pub struct Backup {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct BackupCheck {
-    /// Whether the check is over. The backup's tables are then known to be intact.
+    /// Whether the check is over. If so, the backup's database files are intact.
     pub finished: bool,
-    /// Whether a majority of the voters has confirmed the state.
+    /// Whether a majority of the voting nodes has confirmed that they have the same data as the backup.
     pub compared: bool,
 }
 

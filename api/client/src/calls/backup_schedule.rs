@@ -18,7 +18,8 @@ pub struct NewBackupSchedule {
     /// The time between two bases, which are copies of the whole state.
     #[schemars(range(min = 1000, max = 158_112_000_000_u64))]
     pub every_ms: u64,
-    /// How long a base and the log after it are kept. It is at least twice `every_ms`, and at most 3660 days.
+    /// How long a base and the log after it are kept: at least twice `every_ms`, and at most 3660 days. The last base
+    /// that passed a trial restore, and all later ones, are kept even if they are older.
     #[schemars(range(min = 2000, max = 316_224_000_000_u64))]
     pub keep_ms: u64,
 }
@@ -69,7 +70,9 @@ pub struct BackupSchedule {
 #[non_exhaustive]
 pub struct BackupProblem {
     pub node: u64,
-    /// `place`, `log`, `files`, `base`, `proof` or `removal`.
+    /// The step that fails: `place` (reaching the directory or bucket), `log` (copying the log), `files` (copying
+    /// uploaded files), `base` (copying the whole state), `proof` (a trial restore) or `removal` (deleting old
+    /// backups).
     pub step: String,
     /// The cause, in English.
     pub detail: String,

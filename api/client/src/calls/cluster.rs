@@ -66,8 +66,9 @@ pub struct ClusterNode {
     /// older than version 0.2.0.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version_max: Option<u32>,
-    /// The node's data at its last comparison with the others: `same`, `differs` or `not_checked`. It is `quarantined`
-    /// while the node waits for new data. Absent if the node is unreachable or older than version 0.2.0.
+    /// The result of the last comparison of the node's data with that of the other nodes: `same`, `differs` or
+    /// `not_checked`. It is `quarantined` while the node waits for new data. Absent if the node is unreachable or older
+    /// than version 0.2.0.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub data: Option<String>,
 }
@@ -139,7 +140,7 @@ pub struct Promotion {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Refill {
-    /// The voter whose state is right. Needed only if the nodes differ and no majority agrees.
+    /// The id of the voter whose state is correct. Needed only if the nodes differ and no majority agrees.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::NodeId")]
     pub from: Option<u64>,

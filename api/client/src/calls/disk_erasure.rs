@@ -22,7 +22,7 @@ pub struct NodeErasure {
     pub id: u64,
     /// `done`, `working`, `blocked` or `unreachable`.
     pub state: String,
-    /// The latest request that the node has carried out. Absent if the node is unreachable.
+    /// The revision of the latest erasure request that the node has carried out. Absent if the node is unreachable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub finished: Option<u64>,
     /// What the node is doing, or what is wrong. Absent if it is done.

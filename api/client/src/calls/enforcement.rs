@@ -9,9 +9,11 @@ use crate::error::Error;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct AuthRule {
-    /// Whether a node without `--auth on` refuses to serve.
+    /// Whether a node without `--auth on` refuses to serve clients. In a restored or recovered cluster, a node that
+    /// listens on loopback is exempt until all nodes have run with `--auth on`.
     pub required: bool,
-    /// Whether an admin has allowed nodes without `--auth on`. It becomes false once such a node is seen.
+    /// Whether an admin has allowed nodes to serve without `--auth on`. Once the leader sees such a node, this field
+    /// becomes false. `required` then stays false until all nodes run with `--auth on` again.
     pub waived: bool,
 }
 
@@ -19,7 +21,8 @@ pub struct AuthRule {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NewAuthRule {
-    /// With `true`, nodes may serve without accounts. With `false`, accounts are required once all nodes have them on.
+    /// With `true`, nodes may serve clients without `--auth on`. With `false`, that setting becomes required as soon as
+    /// all nodes run with it.
     pub waived: bool,
 }
 

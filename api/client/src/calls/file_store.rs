@@ -13,7 +13,7 @@ pub struct FileStore {
     pub store: String,
     /// Whether existing files are still being moved to `store`.
     pub moving: bool,
-    /// How far the move is, what holds it up, or which files are elsewhere.
+    /// A text that describes the progress of the move, what delays it, or which files are not in `store`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
 }

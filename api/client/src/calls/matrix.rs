@@ -102,7 +102,8 @@ pub struct AppService {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     pub sender_localpart: String,
-    /// Whether the service gets no events, because the cluster was restored. Registering it again resumes it.
+    /// True if events to the service are paused because the cluster was restored. Register the service again to resume
+    /// them.
     pub paused: bool,
     /// When the leader first sent the events that the service has not accepted yet, as an RFC 3339 time.
     #[serde(default, skip_serializing_if = "Option::is_none")]

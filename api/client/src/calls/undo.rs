@@ -20,7 +20,8 @@ pub struct Deletion {
     pub id: u64,
     #[schemars(with = "schema::Name")]
     pub name: String,
-    /// The name under which the room comes back, if `strict_deletion` renames it because its creator is erased.
+    /// The name that the room gets if the deletion is undone. Present only if the policy's `strict_deletion` replaces a
+    /// name that an erased user chose.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_name: Option<String>,
     /// The room's title, or the user's display name.
@@ -49,7 +50,7 @@ pub struct DeletionList {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Undeletion {
-    /// Another name for the room or the user. It is needed if the old one has been taken.
+    /// A new name for the restored room or user. Required if the old name has been taken since.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub name: Option<String>,
@@ -60,7 +61,7 @@ pub struct Undeletion {
 pub struct Undo {
     /// How long a deletion can be undone.
     pub within_ms: u64,
-    /// The longest time that can be chosen: half of the nodes' `--erase-within`.
+    /// The largest allowed `within_ms`: half of the leader's `--erase-within`.
     pub within_ms_max: u64,
     /// Whether memberships or Matrix events of any room or user are still being restored or removed.
     pub running: bool,

@@ -168,8 +168,8 @@ pub struct ReadEvent {
     pub mentions: u64,
     pub thread_unread: u64,
     pub thread_mentions: u64,
-    /// The number of messages that were edited to mention the caller after the caller had read them. A read receipt
-    /// clears it.
+    /// The number of messages that were edited to mention the caller after the caller had read them. The caller's next
+    /// read receipt resets this count.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub edit_mentions: Option<u64>,
     /// The caller's notification level for this room, if one is set. `muted` overrides it.
@@ -180,7 +180,7 @@ pub struct ReadEvent {
     pub last_seq: u64,
     /// Whether the caller has turned off notifications for this room.
     pub muted: bool,
-    /// The message from which the caller has marked the room as unread.
+    /// If the caller has marked the room as unread, the seq of the first message to read again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::MessageSeq")]
     pub marked_unread: Option<u64>,

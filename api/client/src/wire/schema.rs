@@ -106,10 +106,11 @@ words! {
     }
     /// A time in RFC 3339 format, in UTC with milliseconds.
     Time { "type": "string", "format": "date-time", "examples": ["2026-01-31T12:00:00.000Z"] }
-    /// A time in RFC 3339 format, with any offset, not before 1970.
+    /// A time in RFC 3339 format, with any offset, not before 1970. The seconds may have up to 9 decimal places.
     GivenTime {
         "type": "string", "format": "quorate-time", "examples": ["2026-01-31T12:00:00Z"],
-        "pattern": r"^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?([Zz]|[+-][0-9]{2}:[0-9]{2})$"
+        "pattern":
+            r"^[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt][0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]{1,9})?([Zz]|[+-][0-9]{2}:[0-9]{2})$"
     }
     /// A message's sequence number in its room: 1, 2, 3 … without gaps. 0 means no message.
     Seq { "type": "integer", "minimum": 0, "maximum": NUMBER_MAX, "examples": [17] }

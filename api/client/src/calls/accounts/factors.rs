@@ -20,7 +20,8 @@ pub struct Factors {
     pub passkeys: Vec<Passkey>,
     /// The number of unused recovery codes.
     pub recovery_codes: u32,
-    /// Whether the user is an admin whose password alone gives no admin rights.
+    /// True if the user is an admin and the policy's `admin_second_factor` is on. A password alone then gives no admin
+    /// rights.
     pub required: bool,
     /// Whether the user may add a password, a second factor or a key.
     pub may_add: bool,

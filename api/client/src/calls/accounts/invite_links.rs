@@ -120,8 +120,8 @@ pub struct InvitePreview {
     /// The imported account that the invited person takes over. The sign-up must name this user.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
-    /// Whether the invited address already has an account that prevents a sign-up. A signed-in user can still accept
-    /// the link.
+    /// Whether the invited e-mail address already belongs to an account, so that the link cannot be used to sign up. A
+    /// signed-in user can still accept the link.
     pub has_account: bool,
     pub password_chars_min: u32,
 }
@@ -157,7 +157,7 @@ pub struct InvitePolicy {
     pub all_users: bool,
     /// The users who may invite even without `all_users`.
     pub inviters: Vec<String>,
-    /// The rooms that new people join. Bots, services, guests and imported people do not.
+    /// The rooms that new users join automatically. Bots, services, guests and imported users do not join them.
     pub default_rooms: Vec<String>,
 }
 

@@ -35,9 +35,8 @@ pub struct PushTarget {
     #[schemars(with = "String", regex(pattern = r"^whsec_[A-Za-z0-9+/]{32,86}={0,2}$"))]
     #[schemars(extend("format" = "quorate-push-secret"))]
     pub secret: Option<String>,
-    /// Whether `url` belongs to one user at a time, as a phone's does. The policy's `strict_grants` turns it on. The
-    /// device is then paused when another user registers the same URL. Devices with `web_push` or `phone` are always
-    /// exclusive.
+    /// Whether this device is paused when another user registers the same `url`. The policy's `strict_grants` turns
+    /// this on for every device. Devices with `web_push` or `phone` are always exclusive.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub exclusive: bool,
     /// Whether a notification is sent again if it may not have arrived. A repetition has the same `id`. By default, a
@@ -131,7 +130,8 @@ pub struct PushDevice {
     /// Whether a notification is sent again if it may not have arrived.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub at_least_once: bool,
-    /// Whether another user has taken the address. The device is not notified until it is registered again.
+    /// Whether another user has since registered the same URL or phone. If so, this device is not notified until it is
+    /// registered again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
     /// Set if the device is a phone. Its `kind` is then `web_hook`, and its `url` is `phone:APP:TOKEN`.
@@ -148,8 +148,8 @@ pub struct DeviceList {
     pub devices: Vec<PushDevice>,
 }
 
-/// The messages that trigger a notification. `mentions` also includes direct rooms, followed threads and calls that
-/// ring.
+/// The messages that trigger a notification. The level `mentions` covers mentions, messages in direct rooms, replies in
+/// followed threads, and calls that ring.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "String")]
 #[schemars(!try_from)]

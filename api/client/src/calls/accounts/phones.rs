@@ -84,7 +84,7 @@ pub struct AppleCredentials {
     /// The app's bundle ID, without the team ID in front.
     #[schemars(regex(pattern = r"^[A-Za-z0-9][A-Za-z0-9_.:-]{0,254}$"), example = &"org.example.chat")]
     pub topic: String,
-    /// Whether to use Apple's sandbox, as builds from Xcode need.
+    /// Whether to use Apple's sandbox. Apps that are run from Xcode need it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sandbox: bool,
 }
@@ -110,10 +110,10 @@ pub struct PushApp {
     /// `firebase` or `apple`.
     pub service: String,
     pub url: String,
-    /// The service account, or Apple's team.
+    /// The service account for Firebase, or the team ID for Apple.
     pub account: String,
     pub key_id: String,
-    /// The project at Firebase, or the bundle ID.
+    /// The project for Firebase, or the app's bundle ID for Apple.
     pub topic: String,
     pub hide_text: bool,
 }

@@ -11,20 +11,23 @@ use crate::wire::{schema, string_enum};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Policy {
-    /// The preset that has these rights and rules for passwords, if there is one.
+    /// The preset that matches this policy in `users`, `guests`, `password_chars_min`, `confirm_password` and
+    /// `issuer_passwords`. Absent if no preset matches.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub preset: Option<Preset>,
     pub users: Rights,
     pub guests: Rights,
-    /// The number of characters in the shortest new password.
+    /// The minimum length of a new password, in characters.
     pub password_chars_min: u32,
     /// Whether users must enter their password again before they change it or add another way to sign in.
     pub confirm_password: bool,
-    /// Whether a user who signs in through an issuer may add a password, a second factor or a key.
+    /// Whether a user who signs in through an issuer (another sign-in system) may add a first password, a second factor
+    /// or an API key. It does not apply to guests.
     pub issuer_passwords: bool,
-    /// Whether an admin's session has only a user's rights if it began with a password alone.
+    /// Whether an admin who signs in with only a password has just a user's rights, until the admin uses or adds a
+    /// second factor in that session.
     pub admin_second_factor: bool,
-    /// Whether stricter rules for ending access apply. For example, when an admin is dismissed, the passwords,
+    /// Whether stricter rules for ending access apply. For example, when an admin is demoted or deleted, the passwords,
     /// identities and roles that this admin set for others are removed. See docs/api/policy.md.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub strict_grants: bool,
@@ -35,10 +38,10 @@ pub struct Policy {
     /// becomes a hash. See docs/api/policy.md.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub strict_deletion: bool,
-    /// The issuers whose tokens create guests.
+    /// The issuers whose new users become guests.
     #[schemars(with = "Vec<schema::Issuer>")]
     pub guest_issuers: Vec<String>,
-    /// 0 if no policy was ever chosen.
+    /// The revision of the policy, or 0 if no policy was ever set.
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
 }
@@ -82,7 +85,7 @@ pub struct Rights {
     pub direct_rooms_per_day: Option<u64>,
     /// Whether they may delete a direct room, or limit its retention, for both members.
     pub delete_direct_rooms: bool,
-    /// Whether they may make others members of a room. Otherwise those users are invited instead.
+    /// Whether they may add other users to a room directly. If not, those users get an invitation instead.
     pub add_members: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub invitations_per_day: Option<u64>,
@@ -92,7 +95,7 @@ pub struct Rights {
     /// The limit on the bytes of messages, edits, reactions, reports and uploaded files.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bytes_per_day: Option<u64>,
-    /// Whether their photos keep the place where they were taken.
+    /// Whether the photos that they upload keep their GPS coordinates.
     pub photo_locations: bool,
     /// Whether they may send messages of the kind `system`.
     pub system_messages: bool,

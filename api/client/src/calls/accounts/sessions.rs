@@ -36,7 +36,8 @@ impl std::fmt::Debug for NewSession {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Session {
     pub token: String,
-    /// The session's id, with which another session can end it. Absent after an extension, and from older nodes.
+    /// The session's id. Use it to end this session from another one. Absent in the response to extending a session,
+    /// and in the responses of older nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub session: Option<u64>,
     pub expires_at: String,

@@ -60,7 +60,7 @@ pub struct CodeSession {
 pub struct TicketSession {
     /// The value of `quorate_ticket` in the fragment of the URL to which the browser returned.
     pub ticket: String,
-    /// The text whose hash was the `challenge` of this sign-in.
+    /// The random text whose SHA-256 the client sent as `challenge` when it began this sign-in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     pub verifier: Option<String>,

@@ -49,7 +49,7 @@ pub struct User {
     /// True if the user is a guest, and so has the rights that the policy gives to guests. Absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub guest: bool,
-    /// Whether an admin has marked the user as a bot. It is absent otherwise.
+    /// True if an admin has marked the user as a bot. Absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub bot: bool,
 }

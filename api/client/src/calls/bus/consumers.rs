@@ -62,7 +62,7 @@ pub struct Progress {
     /// The position up to which all changes have been processed.
     #[schemars(with = "schema::Position")]
     pub position: String,
-    /// How far the reader is behind: the number of store revisions after `position`.
+    /// How far processing is behind: the number of store revisions after `position`.
     pub behind: u64,
     pub pending: u64,
     /// The number of stored dead letters (changes whose delivery failed too often).

@@ -28,7 +28,7 @@ pub struct File {
     pub width: Option<u32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub height: Option<u32>,
-    /// True in a message whose file was deleted. Only `id` then has a meaning.
+    /// True if the file was attached to a message and has since been deleted. Ignore all other fields except `id` then.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub removed: bool,
 }

@@ -31,15 +31,17 @@ pub struct MentionList {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct MentionLookup {
-    /// Up to 50 members, for the `mentions` of a message.
+    /// The names of up to 50 members, to copy into the `mentions` of a message.
     pub mentions: Vec<String>,
-    /// Up to 500 members, for the message's attribute `mention_ids`. Empty if the caller cannot use it.
+    /// The user ids of up to 500 members, to copy into the message's attribute `mention_ids`. Empty unless the caller
+    /// may list all users and the cluster version is at least 6.
     pub mention_ids: Vec<u64>,
     /// Whether users are notified when an edit adds a mention of them. That needs cluster version 6.
     pub edits_notify: bool,
     /// The number of matching members who fit into neither `mentions` nor `mention_ids`.
     pub omitted: u64,
-    /// The members of the groups who are not in the room. Empty unless the caller may list all users.
+    /// The users who belong to a requested user group but are not members of the room. Empty unless the caller may list
+    /// all users.
     pub absent: Vec<String>,
     /// The names that match no group and no member. `ANN` is also unknown if it could mean both `Ann` and `ann`.
     pub unknown: Vec<String>,
@@ -73,7 +75,7 @@ pub struct NewUserGroup {
 #[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct RoomLevel {
-    /// Without it, the caller's general level applies.
+    /// The notification level for this room. If absent, the level in the caller's notification settings applies.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "NotificationLevel")]
     pub level: Option<NotificationLevel>,
@@ -90,13 +92,15 @@ crate::endpoints! {
 }
 
 impl Client {
-    /// Returns one page of the messages that mention the caller in all rooms, newest first.
+    /// Returns one page of the messages that mention the caller in all rooms, newest first. A page can be empty
+    /// although it has a `next_cursor`, so continue until there is no cursor.
     pub async fn mentions(&self, only_unread: bool, limit: u32, cursor: Option<&str>) -> Result<MentionList, Error> {
         let request = self.call(LIST_MENTIONS, [])?;
         request.page(limit, cursor).query("unread", [only_unread]).await
     }
 
-    /// Returns one page of the threads that the caller follows in all rooms, by their last reply, newest first.
+    /// Returns one page of the threads that the caller follows in all rooms, by their last reply, newest first. A page
+    /// can be empty although it has a `next_cursor`, so continue until there is no cursor.
     pub async fn followed_threads(
         &self,
         only_unread: bool,

@@ -143,8 +143,8 @@ pub struct Report {
     /// The message in its current state. Absent if it no longer exists.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<Message>,
-    /// The message as it was when it was reported. Deleting the message can redact this copy too. Absent for reports
-    /// from before cluster version 5.
+    /// The message as it was when it was reported. If the policy has `strict_deletion`, this copy is redacted once the
+    /// message is redacted or gone. Absent for reports from before cluster version 5.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub copy: Option<Message>,
     /// True if a moderator has taken the report off the room's list.
@@ -168,7 +168,8 @@ pub struct RoomReport {
     /// The message in its current state. Absent if it no longer exists.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<Message>,
-    /// The message as it was when it was reported. Deleting the message can redact this copy too.
+    /// The message as it was when it was reported. If the policy has `strict_deletion`, this copy is redacted once the
+    /// message is redacted or gone.
     pub copy: Message,
 }
 

@@ -42,8 +42,8 @@ pub struct Summary {
     /// The number of replies that mention the caller and are unread in their thread, counted up to 100.
     #[serde(default)]
     pub thread_mentions: u64,
-    /// The number of messages that were edited to mention the caller after the caller had read them. A read receipt
-    /// clears it.
+    /// The number of messages that were edited to mention the caller after the caller had read them. The caller's next
+    /// read receipt resets this count.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub edit_mentions: Option<u64>,
     /// The caller's notification level for this room, if one is set. `muted` overrides it.
@@ -52,7 +52,7 @@ pub struct Summary {
     /// Whether the caller has turned off notifications for this room.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub muted: bool,
-    /// The message from which the caller has marked the room as unread.
+    /// If the caller has marked the room as unread, the seq of the first message to read again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::MessageSeq")]
     pub marked_unread: Option<u64>,

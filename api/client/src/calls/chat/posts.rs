@@ -289,7 +289,8 @@ pub struct MessagePatch {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Mentions")]
     pub mentions: Option<Mentions>,
-    /// Attributes to merge into those of the message. Null removes one of them, or all.
+    /// Attributes to merge into those of the message. An attribute set to null is removed. `"attributes": null` removes
+    /// all of them.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<schema::Attributes>")]
     pub attributes: Option<Option<Attributes>>,
@@ -297,7 +298,7 @@ pub struct MessagePatch {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<schema::FileId>", length(max = 10), extend("uniqueItems" = true))]
     pub files: Option<Vec<String>>,
-    /// `false` finishes a streaming message, and needs its final `text`.
+    /// `false` finishes a streaming message. The edit must then include the final `text`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool", extend("enum" = [false]))]
     pub streaming: Option<bool>,

@@ -72,7 +72,8 @@ pub struct AllUnread {
     pub rooms: u64,
     /// The number of unread messages in those rooms.
     pub unread: u64,
-    /// The number of unread messages that mention the caller, including those in muted rooms.
+    /// The number of unread messages that mention the caller, including those in muted rooms. Each room adds at most
+    /// 100.
     pub mentions: u64,
     /// The number of unread replies in the threads that the caller follows, excluding muted rooms.
     #[serde(default)]
@@ -90,7 +91,7 @@ pub struct AllUnread {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct UnreadMark {
-    /// The first message to read again.
+    /// The seq of the first message to read again.
     #[schemars(with = "schema::MessageSeq")]
     pub seq: u64,
 }

@@ -49,14 +49,15 @@ pub struct Room {
     /// further.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub send: Option<Senders>,
-    /// The time that an ordinary user must wait between two messages. It is absent unless the room is in slow mode.
+    /// The time that a user must wait between two messages. Owners, moderators, admins and services are exempt. Absent
+    /// unless the room is in slow mode.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slow_ms: Option<u64>,
-    /// True if the group hides its history from those who join. It is absent otherwise. It is always absent in a room
-    /// that a Matrix client has created.
+    /// True if the room is a group that hides earlier messages from new members. Absent otherwise. A room that a Matrix
+    /// client created uses Matrix's history visibility instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hide_history: Option<bool>,
-    /// Whether the room is archived, so that nobody can write in it.
+    /// Whether the room is archived, so that nobody can send, edit, react or pin in it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub archived: bool,
 }

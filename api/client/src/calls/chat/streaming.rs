@@ -94,7 +94,8 @@ pub struct NewSignal {
     #[serde(rename = "type")]
     #[schemars(with = "schema::Kind")]
     pub type_: String,
-    /// The only member who gets the signal. If absent, it is for all members. Required above 1000 members.
+    /// The only member who gets the signal. If absent, the signal is for all members. Required in a room with more than
+    /// 1000 members.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub to: Option<String>,

@@ -10,7 +10,8 @@ use crate::wire::{Message, schema};
 /// The replies to a message, kept apart from the room's main conversation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Thread {
-    /// The root message of the thread. Once retention has removed it, this is a redacted stand-in without its sender.
+    /// The root message of the thread. If the room's retention limits have deleted that message, this is a placeholder
+    /// that looks like a redacted message and does not name the sender.
     pub message: Message,
     pub replies: u64,
     /// The seq of the last reply.

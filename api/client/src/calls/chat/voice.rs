@@ -30,7 +30,7 @@ pub struct CallPeer {
 pub struct Call {
     #[schemars(with = "schema::Name")]
     pub room: String,
-    /// The call's message.
+    /// The seq of the message that represents the call in the room.
     #[schemars(with = "schema::MessageSeq")]
     pub seq: u64,
     pub video: bool,
