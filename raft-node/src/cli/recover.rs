@@ -24,11 +24,13 @@ their data directories, start those nodes instead, and no data is lost.
   1. Stop the remaining nodes.
   2. Inspect each of them. This changes nothing:
        quorate recover /var/lib/quorate
-  3. On the node whose log ends latest, create the recovered data directory:
+  3. Find the node with the newest log: compare the numbers after `log ends at`, from left to right.
+     On that node, create the recovered data directory:
        quorate recover /var/lib/quorate --into /var/lib/quorate-new --accept-data-loss
   4. On that node, move the old directory away, and move the new one into its place.
   5. Start a new cluster on the machines that you have now. All other nodes start with empty data
-     directories. Add more nodes once the cluster is running.
+     directories. Add more nodes once the cluster is running. If the old cluster was made with
+     `quorate init`, follow step 3 of `quorate backup restore --help`.
 
 The old directories are not modified. Nodes that use them can never join the new cluster.
 
@@ -37,8 +39,8 @@ supply the data, and the nodes' logs add the last writes. Pass the data director
 the nodes.
 
 --until is the last resort if every node crashes at the same log entry whenever it starts. Stop all
-nodes, and follow the same steps with --until ENTRY. If the nodes run, see
-`quorate node skip --help`.";
+nodes, and follow the same steps with --until ENTRY. If the nodes keep running but cannot apply the
+entry, see `quorate node skip --help`.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -56,7 +58,7 @@ pub(crate) struct Recover {
     /// Leave out the log entry with this index, and all later ones
     #[arg(long, value_name = "ENTRY")]
     until: Option<u64>,
-    /// Take the state from the scheduled backups at this place, and only the logs from the nodes
+    /// Take the data from the scheduled backups at this place, and only the latest writes from the nodes' logs
     #[arg(long, value_name = "PLACE")]
     backup: Option<String>,
     /// The file with the key of those backups

@@ -25,9 +25,11 @@ const RAISE_TIMEOUT: Duration = Duration::from_secs(30);
 
 const HELP: &str = "\
 A new release may have a higher cluster version (the version of the data format and rules that all
-nodes share). The cluster switches to that version once every node runs the new release. After the
-switch, the old release no longer starts. A hold postpones the switch, so that you can still roll
-back. These commands require the root token.
+nodes share). The cluster switches to that version after every node runs the new release and the
+delay (see `upgrade delay`) has passed. The delay is 24 hours in a cluster made by `quorate init`,
+and otherwise 0 by default. After the switch, the old release no longer starts. A hold postpones the
+switch until `upgrade finish`, so that you can still roll back. These commands require the root
+token.
 
 Example:
   quorate upgrade hold       # before the last node gets the new program
@@ -41,14 +43,15 @@ pub(crate) enum Upgrade {
     Status,
     /// Keep the cluster version from rising, until `upgrade finish`
     Hold,
-    /// Set how long the cluster waits before it raises its version, once all nodes run a new release. `quorate init`
-    /// sets 24h
+    /// Set the delay between the upgrade of the last node and the rise of the cluster version. `quorate init` sets it
+    /// to 24h
     Delay {
-        /// Up to 90d. With 0s, the version rises at once
+        /// The delay, up to 90d. With 0s, the version rises as soon as the last node is upgraded, unless there is a
+        /// hold
         #[arg(value_parser = parse_delay)]
         time: Duration,
     },
-    /// End the hold, and wait until the cluster version has risen. This cannot be undone
+    /// End the hold, skip the rest of the delay, and wait until the cluster version has risen. This cannot be undone
     Finish(Confirmation),
 }
 

@@ -16,12 +16,12 @@ use super::source::{Kind, Source};
 
 #[derive(Debug, Default, clap::Args)]
 pub(in crate::cli) struct Choice {
-    /// The name of a backup that `backup create` has made, as shown by `backup list` [default: the newest that the
-    /// place has]
+    /// The name of a backup that `backup create` has made, as shown by `backup list` [default: the newest data in
+    /// PLACE, which may come from scheduled backups]
     #[arg(conflicts_with_all = ["until", "cluster"])]
     backup: Option<String>,
-    /// For scheduled backups, the point to restore or verify: a time such as 2026-01-31T14:04:00+01:00, a revision, or
-    /// `latest`
+    /// For scheduled backups, the point to restore or verify: a time such as 2026-01-31T14:04:00+01:00, a revision (the
+    /// number of a change to the store), or `latest`
     #[arg(long, value_name = "TIME", value_parser = parse_until)]
     until: Option<Until>,
     /// The id of the cluster, if PLACE holds scheduled backups of several clusters

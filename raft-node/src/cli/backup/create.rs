@@ -45,8 +45,8 @@ pub(crate) struct Create {
     /// --every
     #[arg(long, value_name = "TIME", value_parser = parse_interval, conflicts_with = "every")]
     scheduled: Option<Duration>,
-    /// Keep the newest N complete backups of this cluster, and remove older ones once the new backup is verified. Exits
-    /// with 1 if a backup cannot be read or removed
+    /// Keep the newest N complete backups of this cluster, and remove older ones once the new backup is verified. The
+    /// command exits with 1 if a backup cannot be read or removed
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     keep: Option<u32>,
     /// The directory in which --keep temporarily unpacks the new backup to verify it. It needs space for the backup

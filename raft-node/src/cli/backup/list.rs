@@ -23,8 +23,9 @@ pub(crate) struct List {
     /// List only the backups of the cluster with this id
     #[arg(long, value_name = "ID")]
     cluster: Option<String>,
-    /// Exit with 1 unless a recent time can be restored. If the place has scheduled backups, only those count, and each
-    /// cluster needs recent ones. The backups of a restored cluster also count for the cluster that it came from
+    /// Exit with 1 unless PLACE has a recent backup (see --within). If PLACE has backups from `backup schedule`, only
+    /// those count, and every cluster that has any must have a recent one. A restored cluster and the cluster that it
+    /// came from count as one
     #[arg(long)]
     check: bool,
     /// What --check accepts as recent [default: 10m for scheduled backups, and 26h for those of `backup create`]

@@ -65,24 +65,27 @@ A restored backup starts a new cluster, which may have any number of nodes:
   1. Stop all nodes, and move their data directories away.
   2. On one machine, run: quorate backup restore PLACE --key-file FILE --data-dir DIR
      Leave out --key-file if the backup is not encrypted.
-  3. If the cluster was made with `quorate init`, DIR is /var/lib/quorate:
-     - On that machine, move /etc/quorate/quorate.toml away, and run `quorate init` with your flags.
-       Copy further settings from the old file, and restart the node.
-     - On the others, also move /etc/quorate and /var/lib/quorate-keys away.
-       Then run `quorate join TOKEN` there.
-     Otherwise start all nodes with the same --initial-cluster, the others with empty directories.
-     They copy the data from the restored node. Its log names any node that was started wrongly.
-All sessions, keys and locks end, so users must sign in again. Clients must discard saved positions
-and reload their rooms. If PLACE has scheduled backups, users who were erased after the restored
-time are erased again. The schedule of backups is paused until you run `quorate backup schedule`
-again. If strict_deletion is on (see `quorate policy`), a restore from scheduled backups also leaves
-out what was deleted later.
+     If the cluster was made with `quorate init`, DIR is /var/lib/quorate.
+  3. Start the new cluster. If the old one was made with `quorate init`:
+     - On the machine with the restored data, move /etc/quorate/quorate.toml away. Run `quorate init`
+       with the same flags as before. Copy your other settings from the old file, and restart the node.
+     - On each other machine, move /etc/quorate and /var/lib/quorate-keys away.
+       Then run `quorate join TOKEN` there, with a token that `init` has printed.
+     Otherwise start all nodes with the same --initial-cluster. The other nodes must have empty data
+     directories, and copy the data from the restored node. If the cluster does not start, the restored
+     node logs which nodes are unreachable or not empty.
+After a restore, users must sign in again, programs need new keys (`quorate key`), and all locks are
+free. Clients cannot resume their streams from before the restore, and must reload their rooms. If
+PLACE has scheduled backups, users who were erased after the restored time are erased again. The
+schedule of backups is paused until you run `quorate backup schedule` again. If strict_deletion is
+on (see `quorate policy`), a restore from scheduled backups also leaves out what was deleted after
+the restored time.
 
 With --room, one room is restored into a running cluster. Try `quorate room undelete` first, which
 loses nothing. --room restores the title, the join rule, the members who still exist, the bans, and
 the messages with their authors and times. It does not restore reactions, receipts, pins, earlier
-texts, message checks (`quorate check`) or the retention setting. It refuses a room that is
-encrypted. If the restore is interrupted, run the same command again to resume it.";
+texts of edited messages, message checks (`quorate check`) or the retention setting. It refuses a
+room that is encrypted. If the restore is interrupted, run the same command again to resume it.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]

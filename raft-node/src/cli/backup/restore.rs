@@ -25,11 +25,12 @@ pub(crate) struct Restore {
     /// The data directory to restore into. It is created if it does not exist
     #[arg(long, value_name = "DIR", required_unless_present_any = ["room", "to", "work_dir"], conflicts_with = "room")]
     data_dir: Option<PathBuf>,
-    /// Leave out uploaded files that are missing or damaged, in scheduled or deduplicated backups
+    /// Leave out uploaded files that are missing or damaged in the backup. This works only for scheduled or
+    /// deduplicated backups
     #[arg(long, conflicts_with = "room")]
     skip_damaged_files: bool,
-    /// Bring back what was deleted after the restored point in time, even if the policy has strict_deletion. Erased
-    /// users stay erased
+    /// Bring back what was deleted after the restored point in time, even if strict_deletion is on (see
+    /// `quorate policy`). Erased users stay erased
     #[arg(long)]
     with_deleted: bool,
     /// Restore only this room, into the running cluster
@@ -38,8 +39,8 @@ pub(crate) struct Restore {
     /// The name for the restored room. No existing room may have this name [default: its original name]
     #[arg(long, value_name = "NAME", requires = "room")]
     to: Option<String>,
-    /// Restore this deleted author's messages although an erased user had the same name. Use it only if they are
-    /// different people; may be repeated
+    /// With --room, restore the messages of the deleted user NAME. By default, they come back empty if a later user of
+    /// the same name was erased. Use this only if the two are different people. May be repeated
     #[arg(long, value_name = "NAME", requires = "room", conflicts_with = "data_dir")]
     namesake: Vec<String>,
     /// The directory in which the backup is temporarily unpacked for --room. It needs as much free space as the

@@ -23,12 +23,12 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) const HELP: &str = "\
 One node copies the log of new writes to PLACE every two seconds. That node also stores a full
 backup, called a base, as often as --every says. Data that PLACE already has is not uploaded again.
-With a base and the log, you can restore to any second. If the copying node fails, another node
-takes over.
+With a base and the log, you can restore to any second that the log covers. If the copying node
+fails, another node takes over.
 
 The nodes write to PLACE themselves, so they need access to it. Start every node with
---backup-key-file, and for a bucket with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and,
-unless it is Amazon's, AWS_ENDPOINT_URL.
+--backup-key-file. For a bucket, set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION in each
+node's environment. For a store other than Amazon's, also set AWS_ENDPOINT_URL.
 
 Examples:
   quorate backup schedule s3://backups/chat --every 6h --keep 14d
@@ -43,8 +43,8 @@ pub(crate) struct Schedule {
     /// [default: unchanged, or 6h for a new schedule]
     #[arg(long, value_name = "TIME", value_parser = parse_interval)]
     every: Option<Duration>,
-    /// How long a base and its log are kept; at least twice --every. The newest base that passed a trial restore is
-    /// always kept [default: unchanged, or 14d for a new schedule]
+    /// How long a base and the log of the writes after it are kept; at least twice --every. The cluster tests bases by
+    /// restoring them, and always keeps the newest base that passed [default: unchanged, or 14d for a new schedule]
     #[arg(long, value_name = "TIME", value_parser = parse_keep)]
     keep: Option<Duration>,
     /// Exit as soon as the schedule is stored, without waiting for the first base

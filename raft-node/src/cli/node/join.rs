@@ -34,7 +34,8 @@ pub(super) struct Join {
     /// Address at which the other nodes reach the new node
     #[arg(long, value_name = "HOST:PORT", value_parser = peer_addr)]
     peer_addr: String,
-    /// The new node is a read replica, and was started with --replica. It can replace only another replica
+    /// The new node is a read replica, and was started with --replica. With `node replace`, the old node must be a
+    /// replica too
     #[arg(long)]
     replica: bool,
     /// Exit as soon as the change has started, without waiting for the new node to catch up and become a voting member

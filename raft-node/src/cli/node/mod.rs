@@ -47,7 +47,7 @@ pub(crate) enum Node {
     Token(token::Tokens),
     /// Add a voting member or a read replica, and wait until it has caught up
     Add(add::Add),
-    /// Replace a node, which may be down, with a new one, and wait until the new node is a voting member
+    /// Replace a node, which may be down, with a new one, and wait until the change is complete
     Replace(replace::Replace),
     /// Make a read replica a voting member, optionally replacing a voter that is down
     Promote(promote::Promote),

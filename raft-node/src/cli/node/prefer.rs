@@ -20,8 +20,8 @@ healthy and up to date for 5 seconds. Hand-overs delay writes, so the leader dou
 attempt, up to about 11 minutes. After an hour without an attempt, the waiting time is 5 seconds again.
 
 A manual `node transfer` overrides the preference for 10 minutes. The override ends early if the
-former leader stops. Running `node prefer` again also ends the override, and resets the waiting time
-to 5 seconds.
+node that gave up leadership stops. Running `node prefer` again also ends the override, and resets
+the waiting time to 5 seconds.
 
 The leader does not hand over while nodes are being added or removed, or while a voter's data is being repaired.";
 

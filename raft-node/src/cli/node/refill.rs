@@ -15,10 +15,10 @@ Examples:
   quorate node refill 3            # give node 3 the leader's data
   quorate node refill 3 --from 1   # if the nodes differ, no majority agrees, and node 1 is right
 
-The node keeps its id and its vote, but answers no requests meanwhile. It needs disk space for a
-second copy of its data. If the old copy is undamaged, it is moved to `aside/` in the data
-directory. That folder is deleted when the node next erases deleted data (see `quorate erase`). A
-node that detects damage in its data fetches a new copy without this command.";
+During the refill, the node serves no clients, but it keeps its id and still votes. It needs disk
+space for a second copy of its data. If the old copy is undamaged, it is moved to `aside/` in the
+data directory. That folder is deleted when the node next erases deleted data (see `quorate erase`).
+A node that detects damage in its data fetches a new copy without this command.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -26,7 +26,8 @@ pub(crate) struct Refill {
     /// Id of the node whose data is replaced
     #[arg(value_name = "ID", value_parser = parse_id)]
     id: u64,
-    /// Id of the voter whose data is right [default: the leader, unless its data differs from another node's]
+    /// Id of the voter whose data is right. Required if the nodes' data differs and no majority agrees [default: the
+    /// leader]
     #[arg(long, value_name = "ID", value_parser = parse_id)]
     from: Option<u64>,
 }

@@ -15,9 +15,9 @@ To replace a node that has lost its disk, start a node with a new id and an empt
     --peer-addr 127.0.0.1:7205 --join http://127.0.0.1:7102
   quorate node replace 1 5 --client-url http://127.0.0.1:7105 --peer-addr 127.0.0.1:7205
 
-The old node remains a voter until the new node has caught up. Then they are swapped in one step, so
-the number of voters never drops. The command waits, even across leader changes, and gives up after
---timeout. If it is interrupted or times out, it exits with 3 and the cluster
+If the old node is a voter, it remains one until the new node has caught up. Then they are swapped
+in one step, so the number of voters never drops. The command waits, even across leader changes, and
+gives up after --timeout. If it is interrupted or times out, it exits with 3 and the cluster
 continues the change. Repeat the command to resume waiting.";
 
 #[derive(Debug, clap::Args)]

@@ -11,7 +11,7 @@ then names the log entry. Try these steps in order:
 
   1. Start the nodes that are down.
   2. If the failure began with an upgrade, stop all nodes and start the earlier build, or one with a fix.
-  3. Skip the write, as root. Repeat that if the cluster waits at a later entry.
+  3. Skip the write, using the root token. Repeat that if the cluster waits at a later entry.
        quorate node skip 4711 --accept-data-loss
 
 A skipped write is lost, even if it was acknowledged. The messages after it may get different
@@ -21,7 +21,7 @@ before you skip: stop one node, copy its data directory, and start it again.";
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Skip {
-    /// Index of the log entry. Only its failing writes are skipped
+    /// Index of the log entry. An entry can hold several writes, and only the failing ones are skipped
     #[arg(value_name = "ENTRY")]
     entry: u64,
     /// Confirm that the write is lost, although it may have been acknowledged

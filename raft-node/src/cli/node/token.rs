@@ -39,10 +39,12 @@ pub(crate) enum Tokens {
         /// The machine becomes a read replica
         #[arg(long, group = "role")]
         replica: bool,
-        /// The machine takes the place and the role of this node, which is removed for good
+        /// The machine replaces the node with this id, and gets its role (voter or read replica). The old node is
+        /// removed for good
         #[arg(long, group = "role", value_name = "ID", value_parser = parse_id)]
         replace: Option<u64>,
-        /// The machine is a member already, and fetches only the keys for `--keys-dir`
+        /// The machine already runs a node of this cluster, and only fetches the keys for `serve --keys-dir`; see
+        /// `quorate init --adopt`
         #[arg(long, group = "role")]
         adopt: bool,
         /// How long the token is valid, up to 30d

@@ -36,15 +36,16 @@ Examples:
 #[derive(Debug, clap::Args)]
 #[command(after_help = HELP)]
 pub(crate) struct Init {
-    /// Name at which people open the chat. It must point to this machine. The cluster gets its certificate from an ACME
-    /// server (by default Let's Encrypt), and accepts that server's terms of service. Without --domain, browsers show a
-    /// certificate warning
+    /// Domain name at which people open the chat. It must point to this machine, unless you use --behind-proxy. The
+    /// cluster gets its certificate from an ACME server (by default Let's Encrypt), and accepts that server's terms of
+    /// service. Without --domain, browsers show a certificate warning
     #[arg(long, value_name = "NAME", value_parser = parse_domain)]
     domain: Option<String>,
     /// The ACME server, or `off` if you bring your own certificate
     #[arg(long, value_name = "URL", requires = "domain", default_value = LETS_ENCRYPT)]
     acme_directory: String,
-    /// IP addresses of a reverse proxy that serves the domain and has its certificate. The node listens on port 7101
+    /// IP addresses of a reverse proxy that serves the domain and holds the domain's certificate. The node then listens
+    /// on port 7101 by default
     #[arg(
         long,
         value_name = "IP,…",
@@ -53,14 +54,17 @@ pub(crate) struct Init {
         conflicts_with = "acme_directory"
     )]
     behind_proxy: Vec<String>,
-    /// Go on although the domain does not seem to point here, as behind some routers
+    /// Do not check that the domain points to this machine. Behind some routers, the check fails although the domain is
+    /// right
     #[arg(long, requires = "domain")]
     skip_dns_check: bool,
-    /// On a node of an existing cluster, only create the directory for `--keys-dir`. The other nodes then fetch their
-    /// keys with `quorate node token create --adopt` and `quorate join`
+    /// Add automatic certificates and join tokens to a cluster that was set up by hand. Run this on one voting node; it
+    /// only creates the directory for `serve --keys-dir`. Each other node then fetches its keys with `quorate join` and
+    /// a token from `quorate node token create --adopt`
     #[arg(long, conflicts_with_all = ["domain", "address", "client_port", "peer_port", "set"])]
     adopt: bool,
-    /// With --adopt, for nodes that use TLS between them already: the directory with their ca.crt and ca.key
+    /// Directory with the cluster's existing ca.crt and ca.key. Give it with --adopt if the nodes already use TLS
+    /// between them
     #[arg(long, value_name = "DIR", requires = "adopt")]
     authority: Option<std::path::PathBuf>,
     #[command(flatten)]

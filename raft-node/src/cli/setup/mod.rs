@@ -31,10 +31,11 @@ struct Machine {
     /// IP address or host name at which the other nodes reach this machine [default: found automatically]
     #[arg(long, value_name = "HOST", value_parser = super::cert::host)]
     address: Option<String>,
-    /// Port for browsers and other clients [default: 443 with --domain, else 7101; for join, the cluster's]
+    /// Port for browsers and other clients [default: for init, 7101, or 443 with --domain and no proxy; for join, the
+    /// port that the cluster uses]
     #[arg(long, value_name = "PORT")]
     client_port: Option<NonZeroU16>,
-    /// Port for the other nodes [default: 7201; for join, the cluster's]
+    /// Port for the other nodes [default: for init, 7201; for join, the port that the cluster uses]
     #[arg(long, value_name = "PORT")]
     peer_port: Option<NonZeroU16>,
     /// Keep settings, keys and data in this directory, and start no service [default: /etc/quorate,

@@ -10,12 +10,13 @@ use serde::Deserialize;
 #[derive(Debug, Default, clap::Args, Deserialize)]
 #[command(next_help_heading = "Calls")]
 pub(crate) struct CallSettings {
-    /// STUN or TURN server, at the address that browsers use. By default, calls connect only devices that reach each
-    /// other directly, as on one network. May be repeated [example: turn:turn.example.org:3478]
+    /// URL at which browsers reach a STUN or TURN server, which helps calls pass through routers and firewalls. Without
+    /// one, calls work only between devices that reach each other directly, such as those on one network. May be
+    /// repeated [example: turn:turn.example.org:3478]
     #[arg(long, env = "QUORATE_TURN_URL", value_name = "URL", value_delimiter = ',')]
     pub(crate) turn_url: Option<Vec<String>>,
-    /// File that holds only the `static-auth-secret` of coturn. A `turn:` or `turns:` URL needs it
-    /// [example: /etc/quorate/turn-secret]
+    /// File that holds nothing but the TURN server's shared secret (`static-auth-secret` in coturn). Required if a
+    /// `--turn-url` begins with `turn:` or `turns:` [example: /etc/quorate/turn-secret]
     #[arg(long, env = "QUORATE_TURN_SECRET_FILE", value_name = "FILE")]
     pub(crate) turn_secret_file: Option<PathBuf>,
     /// Send all media through the TURN server, so that participants do not learn each other's addresses

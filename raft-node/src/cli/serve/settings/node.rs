@@ -34,7 +34,7 @@ pub(crate) struct NodeSettings {
     #[arg(long, env = "QUORATE_JOIN", value_name = "URL,…")]
     pub(crate) join: Option<String>,
     /// Join as a read replica, which serves all kinds of requests but never votes. Writes do not wait for a replica.
-    /// Requires `--join`. This setting has no effect once the node is a member [default: false]
+    /// Requires `--join`. Once the node has joined, this setting no longer changes its role [default: false]
     #[arg(long, env = "QUORATE_REPLICA", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     pub(crate) replica: Option<bool>,
@@ -46,13 +46,14 @@ pub(crate) struct NodeSettings {
     /// [example: 10.0.0.1:7201]
     #[arg(long, env = "QUORATE_ADVERTISE_PEER_ADDR", value_name = "HOST:PORT")]
     pub(crate) advertise_peer_addr: Option<String>,
-    /// If the data directory is empty, join under a new id and replace the cluster's node that has this node's address.
-    /// This is for containers that restart after losing their disk [default: false]
+    /// If the data directory is empty and the cluster already has a member at this node's peer address, join under a
+    /// new id and replace that member. This is for containers that restart after losing their disk [default: false]
     #[arg(long, env = "QUORATE_REPLACE_IF_EMPTY", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     pub(crate) replace_if_empty: Option<bool>,
-    /// If this node's Raft log or stored vote is damaged and the other nodes are healthy, set the data aside and join
-    /// under a new id. This setting implies `--replace-if-empty` [default: false]
+    /// If this node's Raft log or its record of its last vote is damaged, move the data aside and join again under a
+    /// new id. The node does that only if a majority is healthy. This setting implies `--replace-if-empty`
+    /// [default: false]
     #[arg(long, env = "QUORATE_REPLACE_IF_DAMAGED", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     pub(crate) replace_if_damaged: Option<bool>,
@@ -65,9 +66,9 @@ pub(crate) struct NodeSettings {
     /// [default: the number of cores minus 1, at least 1] [example: 4]
     #[arg(long, env = "QUORATE_WORKER_THREADS", value_name = "N")]
     pub(crate) worker_threads: Option<NonZeroU8>,
-    /// Keep the cluster at version N or below, so that the nodes can go back to an older program. The node refuses to
-    /// start if the cluster version is already above N. See also `quorate upgrade hold`
-    /// [default: the program's own version] [example: 5]
+    /// Keep the cluster version (the version of the data format and rules that all nodes share) at N or below, so that
+    /// the nodes can go back to an older release. The node refuses to start if the cluster version is already above N.
+    /// See also `quorate upgrade hold` [default: the highest that this release supports] [example: 5]
     #[arg(long, env = "QUORATE_CLUSTER_VERSION_MAX", value_name = "N")]
     pub(crate) cluster_version_max: Option<u32>,
 }

@@ -7,13 +7,14 @@ use serde::Deserialize;
 #[derive(Debug, Default, clap::Args, Deserialize)]
 #[command(next_help_heading = "Storage")]
 pub(crate) struct StorageSettings {
-    /// Size limit of the Raft log, which holds recent writes for replication; at least 1 MiB. When the log is between
-    /// 7/8 full and full, the node takes a snapshot and cuts the log to half the limit. The log can exceed the limit
-    /// while scheduled backups or a recovering node still need its entries [default: 536870912, which is 512 MiB]
+    /// Size limit of the Raft log, which holds recent writes for replication; at least 1 MiB. At a random size between
+    /// 7/8 of the limit and the limit, the node takes a snapshot of its data and cuts the log to half the limit. The
+    /// log can exceed the limit while scheduled backups or a recovering node still need its entries
+    /// [default: 536870912, which is 512 MiB]
     #[arg(long, env = "QUORATE_LOG_BYTES_MAX", value_name = "BYTES")]
     pub(crate) log_bytes_max: Option<u64>,
-    /// The node deletes entries of the Raft log that are older than this. The data that they wrote stays
-    /// [default: 86400, which is 1 day]
+    /// The node deletes entries of the Raft log that are older than this. Messages and other stored data are not
+    /// affected [default: 86400, which is 1 day]
     #[arg(long, env = "QUORATE_LOG_AGE_MAX_S", value_name = "SECONDS")]
     pub(crate) log_age_max_s: Option<u64>,
     /// How long the journal keeps a change. The journal is the history that `quorate changes`, consumer groups and
@@ -24,11 +25,12 @@ pub(crate) struct StorageSettings {
     /// [default: 100000000]
     #[arg(long, env = "QUORATE_JOURNAL_CHANGES_MAX", value_name = "N")]
     pub(crate) journal_changes_max: Option<u64>,
-    /// Deleted and redacted data is gone from the disks after this time, from 10s to 365d. If anything was written,
-    /// each node erases such data two to four times per period [default: 48h]
+    /// Time within which the nodes erase deleted and redacted data from their disks, from 10s to 365d. While the
+    /// cluster gets writes, each node runs two to four erasures in this time. A node that is down or short of disk
+    /// space erases later. Earlier backups keep the data [default: 48h]
     #[arg(long, env = "QUORATE_ERASE_WITHIN", value_name = "TIME")]
     pub(crate) erase_within: Option<String>,
-    /// Unless a majority of the voters has this much free disk space, writes get HTTP status 507. Deletions and
+    /// Unless a majority of the voting nodes has this much free disk space, writes get HTTP status 507. Deletions and
     /// sign-ins still work [default: 268435456, which is 256 MiB]
     #[arg(long, env = "QUORATE_DISK_FREE_MIN", value_name = "BYTES")]
     pub(crate) disk_free_min: Option<u64>,
@@ -48,14 +50,16 @@ pub(crate) struct StorageSettings {
     /// [default: 600, which is 10 minutes]
     #[arg(long, env = "QUORATE_VERIFY_INTERVAL_S", value_name = "SECONDS")]
     pub(crate) verify_interval_s: Option<u64>,
-    /// How often the node reads its whole log and state from the disk to find damage; 0 means never
+    /// How often the node reads its whole Raft log and database from the disk to find damage; 0 means never
     /// [default: 43200, which is 12 hours]
     #[arg(long, env = "QUORATE_SCRUB_INTERVAL_S", value_name = "SECONDS")]
     pub(crate) scrub_interval_s: Option<u32>,
-    /// How often in 24 hours the node may repair its own data. If it needs another repair, the node exits [default: 2]
+    /// How many times in 24 hours the node may repair its own damaged data. If it needs another repair, the node exits
+    /// [default: 2]
     #[arg(long, env = "QUORATE_REPAIRS_PER_DAY", value_name = "N")]
     pub(crate) repairs_per_day: Option<u16>,
-    /// Rate limit for each snapshot that this node sends to another, at least 65536; 0 means none [default: 0]
+    /// Maximum bytes per second at which this node sends a snapshot (a copy of its database) to another node; at least
+    /// 65536, or 0 for no limit [default: 0]
     #[arg(long, env = "QUORATE_SNAPSHOT_BYTES_PER_S", value_name = "BYTES")]
     pub(crate) snapshot_bytes_per_s: Option<u64>,
     /// Whether this node offers full-text search. With `off`, it deletes its search index and refuses searches, which

@@ -19,8 +19,9 @@ pub(crate) struct TimerSettings {
     pub(crate) election_timeout_min_ms: Option<u64>,
     /// Maximum time without a heartbeat before a node starts to elect a new leader. It must be above the minimum, and
     /// at most 60000. Nodes also refuse to vote for this long after they last heard from the leader, so a normal
-    /// election ends after about twice this time. A completely unresponsive leader is replaced sooner, after this time
-    /// minus 200 ms. That shorter wait is at least 400 ms, and at least `--election-timeout-min-ms` [default: 600]
+    /// election ends after about twice this time. If the leader sends nothing and also answers no new connection, the
+    /// nodes wait only for this time minus 200 ms. That shorter wait is at least 400 ms, and at least
+    /// `--election-timeout-min-ms`. If the leader's process has exited, they do not wait for a timeout [default: 600]
     #[arg(long, env = "QUORATE_ELECTION_TIMEOUT_MAX_MS", value_name = "MS")]
     pub(crate) election_timeout_max_ms: Option<u64>,
 }

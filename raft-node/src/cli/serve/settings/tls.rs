@@ -8,38 +8,42 @@ use serde::Deserialize;
 #[command(next_help_heading = "TLS")]
 pub(crate) struct TlsSettings {
     /// Directory in which the node keeps and renews its own certificates. `quorate init` and `quorate join` create it.
-    /// It replaces the `--peer-tls-…` settings. It also supplies the certificate for clients, unless `--tls-cert` is
-    /// set [example: /var/lib/quorate-keys]
+    /// Use this setting instead of the `--peer-tls-…` settings. If the node's client URL begins with `https://` and
+    /// `--tls-cert` is not set, the certificate that clients see also comes from this directory
+    /// [example: /var/lib/quorate-keys]
     #[arg(long, env = "QUORATE_KEYS_DIR", value_name = "DIR")]
     pub(crate) keys_dir: Option<PathBuf>,
     /// How long the node's own certificate in `--keys-dir` is valid, from 10s to 3650d. It is renewed after half of this
     /// time [default: 90d]
     #[arg(long, env = "QUORATE_CERTIFICATE_LIFETIME", value_name = "TIME")]
     pub(crate) certificate_lifetime: Option<String>,
-    /// ACME server from which the cluster gets the certificate for the host of `--public-url`. Setting it accepts that
-    /// server's terms of service. Requires `--keys-dir` [example: `https://acme-v02.api.letsencrypt.org/directory`]
+    /// ACME server, such as Let's Encrypt, from which the cluster gets the certificate for the host of `--public-url`.
+    /// By setting this, you accept that server's terms of service. Requires `--keys-dir`
+    /// [example: `https://acme-v02.api.letsencrypt.org/directory`]
     #[arg(long, env = "QUORATE_ACME_DIRECTORY", value_name = "URL")]
     pub(crate) acme_directory: Option<String>,
-    /// Address at which the ACME server's operator can reach you [example: `ops@example.org`]
+    /// E-mail address at which the ACME server's operator can reach you [example: `ops@example.org`]
     #[allow(
         rustdoc::broken_intra_doc_links,
         reason = "the brackets hold the example, not a link"
     )]
     #[arg(long, env = "QUORATE_ACME_EMAIL", value_name = "ADDRESS")]
     pub(crate) acme_email: Option<String>,
-    /// PEM file of a further authority to trust when connecting to the ACME server [example: /etc/quorate/acme-ca]
+    /// PEM file of an additional certificate authority to trust when connecting to the ACME server
+    /// [example: /etc/quorate/acme-ca]
     #[arg(long, env = "QUORATE_ACME_CA_FILE", value_name = "FILE")]
     pub(crate) acme_ca_file: Option<PathBuf>,
-    /// PEM file with this node's certificate for clients, followed by the certificates of its issuers if clients lack
-    /// them. `quorate cert` creates this file, and the node reloads it when it changes. By default, client connections
-    /// are not encrypted [example: /etc/quorate/node-1.crt]
+    /// PEM file with the certificate that this node shows to clients, followed by any intermediate certificates.
+    /// `quorate cert` can create this file, and the node reloads the file when it changes. Without this setting or
+    /// `--keys-dir`, client connections are not encrypted [example: /etc/quorate/node-1.crt]
     #[arg(long, env = "QUORATE_TLS_CERT", value_name = "FILE")]
     pub(crate) tls_cert: Option<PathBuf>,
     /// PEM file with the private key for `--tls-cert`, without a passphrase [example: /etc/quorate/node-1.key]
     #[arg(long, env = "QUORATE_TLS_KEY", value_name = "FILE")]
     pub(crate) tls_key: Option<PathBuf>,
-    /// PEM file with this node's certificate for the other nodes, issued for the name `node-ID.quorate.internal`. By
-    /// default, connections between nodes are not encrypted [example: /etc/quorate/node-1.crt]
+    /// PEM file with the certificate that this node shows to the other nodes, issued for the name
+    /// `node-ID.quorate.internal`. Without this setting or `--keys-dir`, connections between nodes are not encrypted
+    /// [example: /etc/quorate/node-1.crt]
     #[arg(long, env = "QUORATE_PEER_TLS_CERT", value_name = "FILE")]
     pub(crate) peer_tls_cert: Option<PathBuf>,
     /// PEM file with the private key for `--peer-tls-cert`, without a passphrase [example: /etc/quorate/node-1.key]
