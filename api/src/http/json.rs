@@ -133,8 +133,8 @@ pub(crate) struct RoomPatch {
     #[serde(deserialize_with = "nullable")]
     #[schemars(range(max = 86_400_000))]
     pub(crate) slow_ms: Option<Option<u64>>,
-    /// Whether those who join the group from now on read only what is sent while they are members. false or null shows
-    /// the whole history to all members again. For owners.
+    /// If `true`, people who join the group from now on can read only the messages sent while they are members.
+    /// `false` or null shows the whole history to all members again. For the room's owners.
     #[serde(deserialize_with = "nullable")]
     pub(crate) hide_history: Option<Option<bool>>,
 }

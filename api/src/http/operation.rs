@@ -149,8 +149,8 @@ pub(crate) struct PathParameter {
 pub(crate) const LEVEL: Parameter = Parameter::optional(
     "level",
     || json!({"type": "string", "enum": ["linearizable", "local"], "default": "linearizable"}),
-    "`linearizable` reflects every write that was acknowledged before the request began. `local` reads the \
-     node's own state, and works without a leader.",
+    "`linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's \
+     own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`.",
 );
 
 pub(crate) const REDIRECT: Parameter = Parameter::optional(

@@ -30,7 +30,8 @@ pub(super) fn type_data(schemas: &mut Map<String, Value>, events: &Map<String, V
         // Without this choice, a generated client would fail on a whole page that has one new event.
         let mut other = common;
         other["title"] = json!(format!("{name} other"));
-        other["description"] = json!("A change whose content is gone, or an event of a later version.");
+        other["description"] =
+            json!("A change whose content no longer exists, or a kind of event that a later version adds.");
         other["properties"]["data"] = json!({"$ref": "#/components/schemas/NoData"});
         other["if"]["properties"][tag] = json!({"enum": known});
         other["then"] = json!({"required": ["gone"]});

@@ -14,9 +14,9 @@ use crate::http::operation::{BodyKind, Content, Operation, REDIRECT, ResponseSpe
 use crate::http::problem::KindExt;
 
 const ABOUT: &str = "A replicated chat store. Send requests to any node, unless a route says otherwise. Fields \
-without a value are omitted, not null, except in a merge patch. Requests with unknown fields are refused, but \
-responses may gain new fields. An unlisted path returns 404, and an unlisted method returns 405 with `Allow`. See \
-docs/API.md and docs/BUS.md for details.";
+without a value are omitted, not null, except in a merge patch. Requests with unknown fields are refused, unless a \
+route says otherwise. Responses may gain new fields in later versions. An unlisted path returns 404, and an unlisted \
+method returns 405 with `Allow`. See docs/API.md and docs/BUS.md for details.";
 
 pub(super) const OCTET_STREAM: &str = "application/octet-stream";
 

@@ -77,7 +77,8 @@ pub(super) fn in_header(name: &HeaderName, operation: &Operation) -> Value {
         name if *name == X_MIN_POSITION => (
             "X-Quorate-Min-Position",
             position(),
-            "A position from an earlier response. The read waits until the node has reached it.",
+            "The `X-Quorate-Position` of an earlier response. The read waits until the node's state is at least that \
+             recent.",
         ),
         name if *name == LAST_EVENT_ID => (
             "Last-Event-ID",
@@ -87,8 +88,8 @@ pub(super) fn in_header(name: &HeaderName, operation: &Operation) -> Value {
         name if *name == IDEMPOTENCY_KEY => (
             "Idempotency-Key",
             visible,
-            "Makes retries safe. For 24 hours, a caller who repeats a request with the same key gets the first \
-             one's outcome.",
+            "Makes retries safe. For 24 hours, a caller who repeats a request with the same key gets the outcome of \
+             the first request. docs/api/requests.md lists the exceptions.",
         ),
         name if *name == IF_LOCK => (
             "If-Lock",
@@ -162,7 +163,7 @@ pub(super) fn response_header(name: &HeaderName) -> (&'static str, Value) {
         name if *name == X_FILES_LOST => (
             "X-Quorate-Files-Lost",
             json!({"type": "integer", "minimum": 0}),
-            "The number of uploaded files found to be lost, over all pieces of this backup served so far.",
+            "The number of uploaded files that the node has found to be lost so far, while serving this backup.",
         ),
         name if *name == X_SHA256 => (
             "X-Quorate-Sha256",
@@ -177,7 +178,8 @@ pub(super) fn response_header(name: &HeaderName) -> (&'static str, Value) {
         name if *name == header::ETAG => (
             "ETag",
             json!({"type": "string", "pattern": "^(W/)?\"[0-9a-f]+\"$"}),
-            "The entity's revision, or a file's digest, quoted. Only the files of the page have weak ETags.",
+            "The entity's revision or a file's digest, in quotes. Only the chat page's own files and `/client.mjs` \
+             have weak ETags.",
         ),
         name if *name == header::CONTENT_RANGE => {
             ("Content-Range", json!({"type": "string"}), "`bytes FIRST-LAST/TOTAL`.")
@@ -206,13 +208,14 @@ pub(super) fn response_header(name: &HeaderName) -> (&'static str, Value) {
         name if *name == RATE_LIMIT_POLICY => (
             "RateLimit-Policy",
             json!({"type": "string"}),
-            "If the node has a per-user rate limit: the burst size, and the seconds to refill an empty bucket \
-             (draft-ietf-httpapi-ratelimit-headers).",
+            "Present if the node has a per-user rate limit. Gives the number of requests allowed in one burst, and \
+             the seconds that it takes to regain all of them (draft-ietf-httpapi-ratelimit-headers).",
         ),
         name if *name == RATE_LIMIT => (
             "RateLimit",
             json!({"type": "string"}),
-            "If the node has a per-user rate limit: the requests left, and the seconds until the bucket is full.",
+            "Present if the node has a per-user rate limit. Gives the number of requests that the user has left, and \
+             the seconds until the user's full allowance is restored.",
         ),
         other => panic!("openapi::parameters::of_answer does not know {other}"),
     };

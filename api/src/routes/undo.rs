@@ -34,7 +34,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::UNDELETE, "Bring a deleted room or user back")
-                .segment::<wire::schema::Rev>("deletion", "The number of the deletion.")
+                .segment::<wire::schema::Rev>("deletion", "The deletion's number, as `GET /v1/deletions` lists it.")
                 .optional_body()
                 .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict]),
             undelete,

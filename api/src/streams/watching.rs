@@ -22,9 +22,9 @@ use crate::streams::feed::{self, End};
 use crate::streams::sse;
 
 /// The OpenAPI description of such a stream.
-pub(crate) const DESCRIPTION: &str = "Server-Sent Events. Sends the current state at once, and again after each change. \
-                         Intermediate states may be skipped. While nothing changes, the stream sends an SSE comment \
-                         line every 10 s.";
+pub(crate) const DESCRIPTION: &str = "The response is a stream of Server-Sent Events. It sends the current state at \
+    once, and again after each change. Intermediate states may be skipped. While nothing changes, the stream sends \
+    an SSE comment line every 10 s.";
 
 /// The delay before a stream retries a read that the node could not serve.
 const RETRY_AFTER: Duration = Duration::from_millis(500);

@@ -43,8 +43,9 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::ADD_IDENTITY, "Link an external identity to a user")
                 .description(
-                    "Users prove the identity with a JWT. Admins and root may give the issuer and subject \
-                     instead. You may have to prove your identity first, with `POST /v1/me/confirmation`.",
+                    "A user sends a JWT to show that the external identity is theirs. Admins and root may give the \
+                     issuer and subject instead. You may have to prove your identity first, with `POST \
+                     /v1/me/confirmation`.",
                 )
                 .errors(&[Kind::from(Code::Forbidden), Code::Conflict.into(), Kind::NotReady])
                 .also_in_transactions(),

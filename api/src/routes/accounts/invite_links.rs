@@ -54,7 +54,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::LIST_INVITE_LINKS, "List the caller's open invite links")
-                .description("Newest first. Admins get everybody's."),
+                .description("Newest first. Admins get the links of all users."),
             list,
         )
         .add(
@@ -66,7 +66,8 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::LIST_WAITING_PEOPLE, "List imported people who cannot sign in").description(
-                "For admins and root. Returns up to 4000 people, and leaves out those with an admin's open invitation.",
+                "For admins and root. Returns up to 4000 people who can be invited by e-mail. Leaves out those who \
+                 already have an open invitation from an admin.",
             ),
             waiting,
         )
@@ -84,7 +85,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::SIGN_UP_WITH_LINK, "Sign up with an invite link")
-                .description("Needs no sign-in, and works while sign-up is closed. Sign in afterwards.")
+                .description(
+                    "Needs no sign-in, and works while sign-up is closed. The request creates no session, so sign in \
+                     afterwards.",
+                )
                 .rate(RatePolicy::SignIn)
                 .without_idempotency_key()
                 .errors(&[Code::NotFound, Code::AlreadyExists, Code::Conflict, Code::Invalid]),

@@ -19,7 +19,7 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Sessions")
         .add(
-            Operation::new(wire::CREATE_KEY, "Create a key for a program")
+            Operation::new(wire::CREATE_KEY, "Create an API key for a program")
                 .description(
                     "For the user, admins and root. You may have to prove your identity first, with `POST \
                      /v1/me/confirmation`. The key is a bearer token that acts as the user, and is shown only \
@@ -31,12 +31,12 @@ pub(super) fn routes(table: Table) -> Table {
             create,
         )
         .add(
-            Operation::new(wire::LIST_KEYS, "List a user's keys")
+            Operation::new(wire::LIST_KEYS, "List a user's API keys")
                 .description("For the user, admins and root. Oldest first. Tokens are not included."),
             list,
         )
         .add(
-            Operation::new(wire::REVOKE_KEY, "Revoke a key")
+            Operation::new(wire::REVOKE_KEY, "Revoke an API key")
                 .description("Its token is refused from then on, and its open streams end.")
                 .segment::<u64>("key", "The key's number.")
                 .errors(&[Code::Conflict]),

@@ -98,17 +98,20 @@ pub(super) fn routes(table: Table) -> Table {
             open_unsubscribe,
         )
         .add(
-            Operation::new(wire::GET_OWN_EMAIL, "Show the caller's address"),
+            Operation::new(wire::GET_OWN_EMAIL, "Show the caller's e-mail address"),
             get_own,
         )
         .add(
-            Operation::new(wire::CHANGE_EMAIL, "Mail a link that confirms an address")
-                .description("The present address stays until the new one is confirmed.")
-                .errors(REFUSALS),
+            Operation::new(
+                wire::CHANGE_EMAIL,
+                "Mail a confirmation link to the caller's new e-mail address",
+            )
+            .description("The present address stays until the new one is confirmed.")
+            .errors(REFUSALS),
             change,
         )
         .add(
-            Operation::new(wire::CONFIRM_EMAIL, "Confirm the caller's address")
+            Operation::new(wire::CONFIRM_EMAIL, "Confirm the caller's e-mail address")
                 .errors(REFUSALS)
                 .errors(&[Code::NotFound]),
             confirm,

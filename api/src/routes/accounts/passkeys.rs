@@ -41,7 +41,7 @@ struct PasskeyOptions {
 struct NewPasskey {
     #[schemars(with = "schema::Device")]
     name: String,
-    /// What `toJSON()` of the browser's new credential returns.
+    /// The result of calling `toJSON()` on the credential that the browser has created.
     credential: BrowserAnswer,
 }
 
@@ -62,7 +62,7 @@ struct PasskeyStart {
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct PasskeySession {
-    /// What `toJSON()` of the browser's credential returns.
+    /// The result of calling `toJSON()` on the credential that the browser has returned.
     credential: BrowserAnswer,
     #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Device")]

@@ -45,7 +45,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::SET_PASSWORD, "Set a new password with a reset token")
                 .rate(RatePolicy::SignIn)
-                .description("Needs no sign-in. Ends all sessions of the user.")
+                .description("Needs no sign-in. Ends all sessions of the user, and revokes the user's API keys.")
                 .without_idempotency_key()
                 .errors(&[Code::Conflict, Code::Invalid]),
             set,

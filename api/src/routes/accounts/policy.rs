@@ -46,14 +46,15 @@ pub(super) fn routes(table: Table) -> Table {
 #[serde(deny_unknown_fields, default)]
 #[schemars(extend("x-merge-patch" = true))]
 struct PolicyPatch {
-    /// Replaces the rights and the rules for passwords. The other fields of the patch are applied after it.
+    /// Resets the rights of users and guests, and the rules for passwords, to the values of this preset. The other
+    /// fields of the patch are applied afterwards.
     #[serde(deserialize_with = "non_null")]
     #[schemars(with = "wire::Preset")]
     preset: Option<wire::Preset>,
     #[serde(deserialize_with = "non_null")]
     #[schemars(with = "RightsPatch")]
     users: Option<OnlyObject<RightsPatch>>,
-    /// Their `rooms_per_day` can only be 0, because guests own no rooms.
+    /// Changes to the rights of guests. `rooms_per_day` can only be 0, because guests own no rooms.
     #[serde(deserialize_with = "non_null")]
     #[schemars(with = "RightsPatch")]
     guests: Option<OnlyObject<RightsPatch>>,

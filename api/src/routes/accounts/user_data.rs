@@ -31,8 +31,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::PUT_DATA, "Store a private value")
                 .description(
-                    "Any JSON except null, up to 64 KiB. Each user can store 100 values and 1 MiB in total. Admins \
-                     see the values only in an export of the user.",
+                    "The value can be any JSON except null, up to 64 KiB. Each user can store 100 values and 1 MiB \
+                     in total. Admins see the values only in an export of the user.",
                 )
                 .segment::<wire::schema::Name>("name", KEY)
                 .errors(&[Code::Conflict])

@@ -55,15 +55,15 @@ const ID: Parameter = Parameter::repeated(
 const SEARCH_TEXT: Parameter = Parameter::optional(
     "q",
     || json!({"type": "string", "maxLength": 256}),
-    "Only users for whom each of these words begins a word of their name or display name. Case and accents are \
-     ignored, and the best matches come first.",
+    "The words to search for. Each must be the beginning of a word in the user's name or display name. Case and \
+     accents are ignored, and the best matches come first.",
 );
 
 const ERASE: Parameter = Parameter::optional(
     "erase",
     || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
     "If `true`, also erase the user's content and name. docs/api/erasure.md lists what stays. For admins. The \
-     response is 202, and `listErasures` shows the progress.",
+     response is 202, and `GET /v1/erasures` shows the progress.",
 );
 const ERASED_ID: Parameter = Parameter::optional(
     "id",

@@ -92,7 +92,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             of_deliveries(Operation::new(
                 wire::EXTEND_DELIVERIES,
-                "Ask for more time for deliveries",
+                "Ask for more time to acknowledge deliveries",
             ))
             .description(
                 "Safe to repeat. The extension also applies to this consumer's other deliveries from the same rooms.",
@@ -120,7 +120,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             of_deliveries(Operation::new(wire::REQUEUE, "Deliver dead letters again"))
                 .description(
-                    "Without `positions`, requeues the oldest 1,000, or as many as the group has capacity for.",
+                    "Without `positions`, requeues the oldest 1,000. Requeues fewer if the group would otherwise \
+                     exceed its limit of pending changes.",
                 )
                 .optional_body(),
             requeue,

@@ -50,9 +50,9 @@ pub(super) fn routes(table: Table) -> Table {
                 "Create or update a hook that posts changes to a URL",
             ))
             .description(
-                "For admins and services, and for a room's owner if `room` is set. Updating a paused hook \
-                 resumes it. An update keeps the secret, unless an admin or a service takes over an ordinary \
-                 user's hook.",
+                "For admins and services, and for a room's owner if `room` is set. Updating a paused hook resumes \
+                 it. An update usually keeps the hook's signing secret. The hook gets a new secret if an admin or a \
+                 service updates a hook that belongs to an ordinary user.",
             )
             .volatile_entity()
             .errors(&[Code::Conflict]),

@@ -39,7 +39,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::CREATE_INCOMING, "Create a secret URL that posts to the room")
                 .description(
-                    "For owners, admins and services. The URL is shown once. Reusing a name replaces that hook.",
+                    "For owners, admins and services. The URL is shown once. If the room already has an incoming \
+                     hook with this name, the new hook replaces it.",
                 )
                 .without_idempotency_key()
                 .responds(201)

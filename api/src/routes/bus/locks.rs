@@ -35,7 +35,7 @@ use crate::streams::watching::{self, Subject};
 const TOKEN: Parameter = Parameter::optional(
     "token",
     || json!({"type": "integer", "minimum": 0, "maximum": NUMBER_MAX}),
-    "The fencing token of the grant. Give either this or `force=true`.",
+    "The fencing token that you got when you acquired the lock. Give either this or `force=true`.",
 );
 const FORCE: Parameter = Parameter::optional(
     "force",
@@ -48,7 +48,7 @@ const REASON: Parameter = Parameter::optional(
         json!({"type": "string", "minLength": 1, "maxLength": REASON_BYTES_MAX, "pattern": LABEL_PATTERN,
                "format": "quorate-lock-reason", "description": "The limit is in bytes."})
     },
-    "The reason for breaking the lock. It is reported to the holders. Only with `force=true`.",
+    "Why the lock is taken away. The reason is reported to the holders. Only with `force=true`.",
 );
 const LIST: List = List('l');
 

@@ -33,7 +33,8 @@ const HEALTHY: Parameter = Parameter::optional(
 const POSITION: Parameter = Parameter::optional(
     "position",
     || json!({"type": "string", "pattern": POSITION_PATTERN, "format": "quorate-position", "examples": ["1.1.907"]}),
-    "The `position` of an earlier response. The request waits up to `wait_ms` for the service to change after it.",
+    "The `position` of an earlier response. If the service has not changed since that response, the request waits up \
+     to `wait_ms` for a change.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -50,7 +51,9 @@ pub(super) fn routes(table: Table) -> Table {
                 wire::PUT_INSTANCE,
                 "Register an instance, or send its heartbeat",
             ))
-            .description("For admins and services. Repeat the request every third of `ttl_ms`.")
+            .description(
+                "For admins, and for users with the role `service`. Repeat the request every third of `ttl_ms`.",
+            )
             .entity()
             .errors(&[Code::Conflict])
             .also_in_transactions(),
@@ -65,14 +68,14 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             named(Operation::new(wire::GET_SERVICE, "Find the instances of a service"))
                 .description(
-                    "An unknown service returns an empty list. A request that waits for a change is not woken by \
-                     a mere heartbeat.",
+                    "For an unknown service, the list is empty. If the request waits for a change, a heartbeat that \
+                     changes nothing does not end the wait.",
                 )
                 .query(&[HEALTHY, POSITION, WAIT_MS]),
             get,
         )
         .add(
-            Operation::new(wire::LIST_SERVICES, "List the services")
+            Operation::new(wire::LIST_SERVICES, "List the services in the service registry")
                 .list()
                 .errors(&[Code::Forbidden]),
             list,

@@ -24,8 +24,10 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Calls")
         .add(
-            unkeyed(Operation::new(wire::START_CALL, "Start a call"))
-                .description("Joins the room's call if one is running. Safe to repeat with the same `peer`."),
+            unkeyed(Operation::new(wire::START_CALL, "Start a call")).description(
+                "If a call is already running in the room, you join that call instead. Safe to repeat with the \
+                 same `peer`.",
+            ),
             start,
         )
         .add(
@@ -54,7 +56,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             unkeyed(Operation::new(wire::DECLINE_CALL, "Decline a call"))
-                .description("Stops the ringing on all of the caller's devices. Safe to repeat."),
+                .description("Stops the ringing on all of your devices. Safe to repeat."),
             |call| leave(call, None),
         )
         .add(

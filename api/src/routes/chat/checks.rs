@@ -27,18 +27,18 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             of_check(Operation::new(
                 wire::PUT_CHECK,
-                "Have a service check messages before they are stored",
+                "Have an external server check messages before they are stored",
             ))
             .description(
-                "For admins. Messages of admins and services are not checked. Changing a check keeps \
-                 its secret.",
+                "For admins. Messages from admins and services are not checked, but an admin's messages from a \
+                 Matrix client are. Changing a check keeps the secret that signs its requests.",
             )
             .volatile_entity(),
             put,
         )
         .add(of_check(Operation::new(wire::DELETE_CHECK, "Delete a check")), delete)
         .add(
-            Operation::new(wire::LIST_CHECKS, "List the checks").errors(&[Code::Forbidden]),
+            Operation::new(wire::LIST_CHECKS, "List the checks that messages must pass").errors(&[Code::Forbidden]),
             list,
         )
 }

@@ -40,9 +40,10 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::REDACT_MESSAGE, "Redact a message")
                 .description(
-                    "Removes the message's content and earlier texts, but keeps its sequence number. Allowed for \
-                     the sender, the room's owners and moderators, root and admins. In a direct room, members can \
-                     redact only their own messages. In a room that a Matrix client created, power levels decide.",
+                    "Removes the message's content and earlier texts, but keeps its sequence number. Allowed for the \
+                     sender, the room's owners and moderators, root and admins. In a direct room, members can redact \
+                     only their own messages. In a room that a Matrix client created, Matrix's power levels decide \
+                     who may redact.",
                 )
                 .also_in_transactions(),
             redact,

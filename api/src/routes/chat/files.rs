@@ -49,7 +49,7 @@ const HEIGHT: Parameter = Parameter::optional(
 const LINK: Parameter = Parameter::optional(
     "link",
     || json!({"type": "string", "format": "quorate-link"}),
-    "A link created by `linkFile`. It authorizes the download without a token.",
+    "The `link` value in a URL from `POST /v1/files/{file}/link`. It authorizes the download without a token.",
 );
 
 fn side_schema() -> Value {
@@ -95,7 +95,7 @@ pub(super) fn routes(table: Table) -> Table {
             delete,
         )
         .add(
-            Operation::ephemeral(wire::LINK_FILE, "Create a link that needs no token")
+            Operation::ephemeral(wire::LINK_FILE, "Create a download link that needs no token")
                 .description(
                     "The link is valid on every node for up to 15 minutes, as long as the caller may \
                      read the file.",

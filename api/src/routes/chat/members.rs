@@ -27,9 +27,12 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::PUT_MEMBER, "Add a member, or change a member's role")
                 .description(
-                    "If `role` is omitted, a member keeps their role. A new one gets `member`, or the role of their \
-                     power level in a room that a Matrix client created. The user is only invited (202) if the \
-                     policy or such a room requires it. An invitation ignores `role`: set it after the user has joined.",
+                    "If `role` is omitted, an existing member keeps their role, and a new member gets the role \
+                     `member`. In a room that a Matrix client created, the new member's Matrix power level decides \
+                     the role instead. If the policy does not give the caller the right `add_members`, another user \
+                     is invited (202) rather than added. The same happens in a room that a Matrix client created, \
+                     unless the caller is an admin. An invitation ignores `role`, so set the role after the user has \
+                     joined.",
                 )
                 .optional_body()
                 .entity()
@@ -41,7 +44,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::REMOVE_MEMBER, "Remove a member, or leave")
-                .description("Leaving a direct room only hides it from the caller until its next message arrives.")
+                .description(
+                    "A caller who leaves a direct room stays a member. The room is only hidden from the caller until \
+                     its next message arrives.",
+                )
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),
             remove,

@@ -28,8 +28,8 @@ const AROUND: Parameter = Parameter::optional("around", seq, "Return a page with
 const WITH: Parameter = Parameter::optional(
     "with",
     || json!({"type": "string", "enum": ["reactions", "replies", "reactions,replies"]}),
-    "Extra fields. `reactions` adds each message's `reactions`, as returned by `listReactions`. `replies` adds \
-     `replies` (a count) and `last_reply` (a seq) to each message that has a thread.",
+    "Extra fields. `reactions` adds each message's `reactions`, as `GET /v1/rooms/{room}/messages/{seq}/reactions` \
+     returns them. `replies` adds `replies` (a count) and `last_reply` (a seq) to each message that has a thread.",
 );
 const AT: Parameter = Parameter::optional(
     "at",

@@ -47,16 +47,20 @@ pub(super) fn routes(table: Table) -> Table {
             invited,
         )
         .add(
-            Operation::new(wire::LIST_INVITATIONS, "List the caller's invitations"),
+            Operation::new(
+                wire::LIST_INVITATIONS,
+                "List the room invitations that the caller has received",
+            ),
             invitations,
         )
         .add(
             Operation::new(wire::BAN, "Ban a user from a room")
                 .description(
                     "Owners and moderators may ban non-members and ordinary members, except in a direct room. In a \
-                     room that a Matrix client created, power levels decide. A banned user can neither read nor \
-                     write in the room, even if it is public. A ban does not stop an admin.",
-                ).optional_body()
+                     room that a Matrix client created, Matrix's power levels decide who may ban. A banned user can \
+                     neither read nor write in the room, even if it is public. A ban does not stop an admin.",
+                )
+                .optional_body()
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),
             ban,
@@ -68,14 +72,15 @@ pub(super) fn routes(table: Table) -> Table {
             unban,
         )
         .add(
-            Operation::new(wire::LIST_BANS, "List who is banned from a room")
-                .list(),
+            Operation::new(wire::LIST_BANS, "List who is banned from a room").list(),
             bans,
         )
         .add(
             Operation::new(wire::REDACT_ALL_OF, "Redact all messages of one sender in a room")
-                .description("Also removes that user's reactions. Runs in the background and survives a failover. `listRedactions` \
-                     shows the progress.")
+                .description(
+                    "Also removes that user's reactions. Runs in the background and survives a failover. `GET` on \
+                     the same path shows the progress.",
+                )
                 .accepted()
                 .errors(&[Code::Conflict, Code::Invalid])
                 .also_in_transactions(),

@@ -28,7 +28,9 @@ pub(super) fn routes(table: Table) -> Table {
                 wire::PUT_PUSH_APP,
                 "Store the push credentials of a mobile app",
             ))
-            .description("For admins. Give `firebase` or `apple`. The key cannot be read back.")
+            .description(
+                "For admins. Give `firebase` or `apple`. The private key in these credentials cannot be read back.",
+            )
             .errors(&[Code::Conflict]),
             put,
         )

@@ -19,7 +19,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Pins")
         .add(
             Operation::new(wire::LIST_PINS, "Read the pinned messages of a room")
-                .description("At most 100, the oldest message first."),
+                .description("Returns at most 100 messages, oldest first."),
             list,
         )
         .add(

@@ -32,15 +32,16 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Presence")
         .add(
             Operation::ephemeral(wire::PUT_TYPING, "Tell the room that the caller is typing").description(
-                "Expires after 6 s, so repeat it every 3 s. Ignored in rooms with more than 1000 members.",
+                "The notice expires after 6 s, so repeat the request every 3 s. The request is ignored in rooms with \
+                 more than 1000 members.",
             ),
             typing,
         )
         .add(
             Operation::ephemeral(wire::PUT_PRESENCE, "Set the caller's presence")
                 .description(
-                    "A user with an open feed is online automatically. The state set here expires after the user's \
-                     last feed closes.",
+                    "A user with an open feed is online automatically. The state that you set lasts while the user \
+                     has an open feed, and up to a minute longer.",
                 )
                 .errors(&[Code::Forbidden]),
             put,

@@ -53,8 +53,9 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::UNREACT, "Remove a reaction")
                 .description(
-                    "Removes the caller's reaction. Owners and moderators may remove another user's reaction, \
-                     except in a direct room. In a room that a Matrix client created, power levels decide.",
+                    "By default, removes the caller's own reaction. Owners and moderators may remove another user's \
+                     reaction, except in a direct room. In a room that a Matrix client created, Matrix's power levels \
+                     decide who may do so.",
                 )
                 .query(&[USER, USER_ID])
                 .segment::<wire::ReactionKey>("key", KEY)

@@ -23,9 +23,9 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::PUT_RECEIPT, "Set how far the caller has read a room")
                 .description(
-                    "`read` and `delivered` are message numbers, and never decrease. Sending an ordinary message \
-                     outside a thread also advances both. The response may take up to a second, because the \
-                     receipts of several users are written together.",
+                    "`read` and `delivered` are message numbers, and never decrease. Sending a message also advances \
+                     both, except for replies in threads, imports and `system` messages. The response may take up to \
+                     a second, because the receipts of several users are written together.",
                 )
                 .errors(&[Code::Invalid]),
             put_one,
@@ -49,15 +49,15 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::GET_UNREAD, "Count the caller's unread messages")
-                .description("The total over all rooms, for example for the badge on an app icon.")
+                .description("Returns the total over all rooms, for example for the badge on an app icon.")
                 .errors(&[Code::Forbidden, Code::Conflict]),
             unread,
         )
         .add(
             Operation::new(wire::MARK_UNREAD, "Mark a room as unread")
                 .description(
-                    "Sets `marked_unread` for this room in the caller's overview. Read receipts and unread counts \
-                     do not change.",
+                    "Sets `marked_unread` for this room in the caller's `GET /v1/overview`. Read receipts and unread \
+                     counts do not change.",
                 )
                 .errors(&[Code::Conflict, Code::Invalid]),
             mark,

@@ -47,8 +47,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::LIST_ROOM_REPORTS, "List a room's reports")
                 .description(
-                    "For the room's owners and moderators, and for admins. The list does not say who made a \
-                     report. Only admins see reports about their own messages.",
+                    "For the room's owners and moderators, and for admins. The list does not say who made a report. \
+                     Owners and moderators do not see reports about their own messages, unless they are admins.",
                 )
                 .list(),
             room_reports,

@@ -43,17 +43,17 @@ const PUBLIC: Parameter = Parameter::optional(
 const SEARCH_TEXT: Parameter = Parameter::optional(
     "q",
     || json!({"type": "string", "maxLength": 256}),
-    "Only rooms for which each of these words begins a word of their name or title. Case and accents are ignored. \
-     With `public=true`, any part of the name or title matches too. Continue while there is a `next_cursor`, even if \
-     a page is not full.",
+    "The words to search for. Each must be the beginning of a word in the room's name or title. Case and accents are \
+     ignored. With `public=true`, any part of the name or title matches too. Continue while there is a `next_cursor`, \
+     even if a page is not full.",
 );
 const ATTRIBUTE_CHARS_MAX: usize = 1024;
 const ATTRIBUTE: Parameter = Parameter::optional(
     "attribute",
     attribute_schema,
-    "`KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. For admins, it \
-     searches all rooms unless `all=false` is given. Continue while there is a `next_cursor`, even if a page is not \
-     full.",
+    "`KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. If the caller is an \
+     admin, all rooms are searched, unless `all=false` is given. Continue while there is a `next_cursor`, even if a \
+     page is not full.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -92,8 +92,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::ARCHIVE_ROOM, "Archive a room")
                 .description(
-                    "For its owners and for admins. Nobody can write in an archived room. A direct \
-                     room cannot be archived.",
+                    "For its owners and for admins. Nobody can send, edit, react or pin in an archived room. People \
+                     can still read, join, leave and redact. A direct room cannot be archived.",
                 )
                 .errors(&[Code::Conflict]),
             archive,

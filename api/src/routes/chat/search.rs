@@ -39,7 +39,7 @@ const PARAMETERS: [Parameter; 9] = [
         "q",
         || json!({"type": "string", "maxLength": QUERY_CHARS_MAX, "examples": ["tea"]}),
         "Words that a message must all contain, in its text or in the names of its files. Case and accents are \
-         ignored. Put a phrase in double quotes. `word*` finds words by their beginning. It may be empty if \
+         ignored. Put a phrase in double quotes. `tea*` finds words that begin with `tea`. `q` may be empty if \
          `sender`, `before`, `after`, `has_file` or `attribute` is given.",
     ),
     Parameter::optional(

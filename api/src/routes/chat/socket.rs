@@ -24,10 +24,10 @@ pub(super) fn routes(table: Table) -> Table {
             "Send many messages, and follow the feed, over one WebSocket",
         )
         .description(
-            "RFC 6455 over HTTP/1.1. Each request and response is a JSON object in a text frame. Many \
-             requests may be in flight. Responses arrive in any order and carry the `id` that the client \
-             chose. The rules and errors are the same as over HTTP. A browser page authenticates by \
-             offering the subprotocols `quorate.v1` and `bearer.TOKEN`.",
+            "The socket uses RFC 6455 over HTTP/1.1. Each request and response is a JSON object in a text frame. \
+             Many requests may be in flight. Responses arrive in any order and carry the `id` that the client chose. \
+             The rules and errors are the same as over HTTP. A browser page authenticates by offering the \
+             subprotocols `quorate.v1` and `bearer.TOKEN`.",
         )
         .without_min_position()
         .socket::<ClientFrame<'_>, NodeFrame>(),

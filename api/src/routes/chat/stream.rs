@@ -23,10 +23,10 @@ pub(super) fn routes(table: Table) -> Table {
     table.section("Streams").add(
         Operation::new(wire::STREAM_ROOM, "Follow a room")
             .description(
-                "Server-Sent Events. With `after`, the stream starts with the messages after that seq. With \
-                 `Last-Event-ID`, it resumes after that event, on any node. With neither, it delivers only \
-                 new events. With `after` or `Last-Event-ID`, the stream also opens while the cluster has no \
-                 leader, unless the policy has `require_leader`.",
+                "The response is a stream of Server-Sent Events. With `after`, the stream starts with the messages \
+                 after that seq. With `Last-Event-ID`, it resumes after that event, on any node. With neither, it \
+                 delivers only new events. With `after` or `Last-Event-ID`, the stream also opens while the cluster \
+                 has no leader, unless the policy has `require_leader`.",
             )
             .query(&[super::messages::AFTER])
             .header(LAST_EVENT_ID)

@@ -25,7 +25,7 @@ pub(super) fn routes(table: Table) -> Table {
                 .errors(&[Code::Conflict])
                 .description(
                     "For the sender. Safe to repeat. Use `received` from the response as the next `offset`, and \
-                     finish the message with `editMessage`.",
+                     finish the message with `PATCH /v1/rooms/{room}/messages/{seq}`.",
                 ),
             append,
         )

@@ -24,7 +24,7 @@ const REPLIES: List = List('n');
 const UNREAD: Parameter = Parameter::optional(
     "unread",
     || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
-    "If `true`, list only the threads that count in the caller's `thread_unread` or `thread_mentions`.",
+    "If `true`, list only followed threads with unread replies, and threads with an unread mention of the caller.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -39,7 +39,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::GET_THREAD, "Read a thread")
-                .description("Returns the message with this seq and its replies, oldest first, or 404 if it has none.")
+                .description(
+                    "Returns the message with this seq and its replies, oldest first. Returns 404 if the message has \
+                     no replies.",
+                )
                 .list(),
             get,
         )
@@ -52,15 +55,16 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::FOLLOW_THREAD, "Follow a thread")
                 .description(
-                    "Its replies then count in `thread_unread`, and notify the caller unless notifications are off. \
-                     You can follow a message that has no replies yet.",
+                    "New replies then count as unread for the caller (`thread_unread` in `GET /v1/overview`). They \
+                     also notify the caller, unless notifications are off. You can follow a message that has no \
+                     replies yet.",
                 )
                 .errors(&[Code::Conflict]),
             follow,
         )
         .add(
             Operation::new(wire::UNFOLLOW_THREAD, "Stop following a thread")
-                .description("The caller follows it again by replying or by being mentioned.")
+                .description("The caller follows the thread again after replying in it or being mentioned in it.")
                 .errors(&[Code::Conflict]),
             unfollow,
         )

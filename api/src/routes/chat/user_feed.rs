@@ -57,7 +57,8 @@ const POSITION: Parameter = Parameter::optional(
 const WITH: Parameter = Parameter::optional(
     "with",
     || json!({"type": "string", "enum": ["deltas", "signals", "deltas,signals"]}),
-    "Further events: `deltas` for the text of streaming messages as it is written, and `signals`.",
+    "Extra events to deliver. `deltas` adds the text of streaming messages as it is written. `signals` adds the \
+     short-lived data that members send with `POST /v1/rooms/{room}/signals`.",
 );
 
 pub(super) fn routes(table: Table) -> Table {

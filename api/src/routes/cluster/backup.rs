@@ -20,7 +20,8 @@ use crate::routes::Table;
 const INDEX: Parameter = Parameter::optional(
     "index",
     || serde_json::json!({"type": "boolean"}),
-    "If `true`, return a piece of the index of uploaded files instead. Pieces beyond its end are empty.",
+    "If `true`, return a piece of the index that lists the uploaded files, instead of a piece of the backup. Pieces \
+     beyond the end of the index are empty.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -29,10 +30,10 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::BEGIN_BACKUP, "Start a backup")
                 .description(
-                    "The responding node holds a copy of its current state and serves it in pieces. The node \
-                     keeps the copy for at most a day, and at most ten minutes after your last request. A full \
-                     disk or a restart also discards the copy. If the copy is gone, start a new backup. A node \
-                     holds at most two backups at a time.",
+                    "For root. The responding node holds a copy of its current state and serves it in pieces. The \
+                     node keeps the copy for at most a day, and at most ten minutes after your last request. A full \
+                     disk or a restart also discards the copy. If the copy is gone, start a new backup. A node holds \
+                     at most two backups at a time.",
                 )
                 .without_min_position()
                 .admin(),
@@ -43,7 +44,10 @@ pub(super) fn routes(table: Table) -> Table {
                 wire::GET_BACKUP_CHECK,
                 "Show the progress of a backup's integrity check",
             )
-            .description("Ask the node that started the backup. Keep a backup only once its check has finished.")
+            .description(
+                "Ask the node that started the backup. Do not rely on a downloaded backup until its check has \
+                 finished.",
+            )
             .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
             .without_min_position()
             .admin(),

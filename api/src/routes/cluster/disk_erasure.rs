@@ -19,7 +19,7 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .add(
             Operation::new(wire::ERASE_DISKS, "Erase deleted data from the disks of all nodes")
-                .description("For admins and root. Runs in the background. `getDiskErasure` shows the progress.")
+                .description("For admins and root. Runs in the background. `GET /v1/cluster/erase` shows the progress.")
                 .optional_body()
                 .class(Class::Admin)
                 .accepted()

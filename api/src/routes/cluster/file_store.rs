@@ -22,8 +22,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::SET_FILE_STORE, "Choose where files are kept")
                 .description(
-                    "For root. If you choose an S3 bucket, every running node must be able to use it. The files \
-                     then move in the background, and `getFileStore` shows the progress.",
+                    "For root. If you choose an S3 bucket, every running node must be able to use it. The files then \
+                     move in the background, and `GET /v1/cluster/files` shows the progress.",
                 )
                 .unconditional()
                 .class(Class::Admin)

@@ -47,7 +47,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::probe(LEADER, "Check whether this node is the leader")
-                .description("200 on the leader, 503 elsewhere: for load balancers that send all writes to one node.")
+                .description(
+                    "Returns 200 on the leader, and 503 on other nodes. Use it with a load balancer that sends all \
+                     writes to one node.",
+                )
                 .text(PLAIN)
                 .errors(&[Kind::NotReady, Kind::NoLeader]),
             leader,

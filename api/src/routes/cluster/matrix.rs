@@ -19,8 +19,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::ENABLE_MATRIX, "Enable the API for Matrix clients")
                 .description(
-                    "For admins and root. This cannot be undone. The existing rooms are prepared in \
-                     the background, and `getMatrix` shows the progress.",
+                    "For admins and root. This cannot be undone. The existing rooms are prepared in the background, \
+                     and `GET /v1/matrix` shows the progress.",
                 )
                 .accepted()
                 .errors(&[Code::Forbidden, Code::Conflict]),

@@ -40,7 +40,7 @@ pub(super) fn routes(table: Table) -> Table {
             )
             .description(
                 "Refused unless the replica is up to date, has all uploaded files and has a short round-trip \
-                     time to the leader.",
+                 time to the leader.",
             )
             .optional_body()
             .admin()
@@ -64,8 +64,8 @@ pub(super) fn routes(table: Table) -> Table {
                 "Skip a write in the Raft log that the nodes cannot apply",
             )
             .description(
-                "For root. The cluster usually skips a failing write by itself. It waits for this request \
-                 if, for example, a client may have been told that the write succeeded.",
+                "For root. The cluster usually skips a failing write by itself. In some cases the cluster waits for \
+                 this request instead, for example if a client may have been told that the write succeeded.",
             )
             .admin()
             .without_redirect(),

@@ -28,7 +28,8 @@ const PREFERRED_NODES_MAX: usize = 16;
 const SINCE: Parameter = Parameter::optional(
     "since",
     || serde_json::json!({"type": "integer", "minimum": 0}),
-    "The `index` of an unfinished result. The request goes on waiting for that comparison, or for a later one.",
+    "To keep waiting for an unfinished comparison, pass the `index` from its response. You then get the result of \
+     that comparison or of a later one.",
 );
 
 quorate_client::endpoints! {
@@ -57,7 +58,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::PREFER_LEADERS, "Choose the nodes that should lead")
-                .description("Leadership goes to one of them once it is healthy. The response does not wait for that.")
+                .description(
+                    "Leadership moves to one of these nodes once that node is healthy. The response does not wait \
+                     for the move.",
+                )
                 .admin(),
             prefer,
         )

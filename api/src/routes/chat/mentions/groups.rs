@@ -16,7 +16,10 @@ use crate::routes::Table;
 pub(super) fn routes(table: Table) -> Table {
     let of_group = |operation: Operation| {
         operation
-            .segment::<wire::schema::Name>("group", "The group's name, percent-encoded. A to Z become lower case.")
+            .segment::<wire::schema::Name>(
+                "group",
+                "The group's name, percent-encoded. The letters A to Z are converted to lower case.",
+            )
             .description("For admins. The names `here` and `room` are reserved.")
             .errors(&[Code::Forbidden, Code::Conflict])
     };

@@ -32,8 +32,9 @@ const NAME: Parameter = Parameter::repeated(
         json!({"type": "array", "maxItems": MENTIONS_MAX, "items":
                {"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}})
     },
-    "A member, a group of users, or `here` for the members who are online. Letter case is ignored. May be \
-     repeated. Above 10,000 members, `here` is unknown and a member's name must be exact.",
+    "The name of a member or of a group of users, or `here` for the members who are online. May be repeated. Letter \
+     case is ignored. In a room with more than 10,000 members, `here` does not work, and a member's name must have \
+     the right letter case.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -50,7 +51,7 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::new(wire::LIST_FOLLOWED_THREADS, "List the threads that the caller follows")
                 .description(
                     "Sorted by the latest reply, newest first. Continue while there is a `next_cursor`, even if a \
-                     page is not full. `unread=true` lists the threads that count in `thread_unread`.",
+                     page is not full. With `unread=true`, lists only the threads that have unread replies.",
                 )
                 .list()
                 .query(&[UNREAD]),
@@ -59,14 +60,16 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(
                 wire::LOOK_UP_MENTIONS,
-                "Find the room members that the names after an @ refer to",
+                "Find out which members of a room an @name would mention",
             )
             .query(&[NAME]),
             look_up,
         )
         .add(
             Operation::new(wire::PUT_ROOM_LEVEL, "Set the caller's notification level for a room")
-                .description("`nothing` mutes the room. The other levels unmute the room, and need cluster version 6.")
+                .description(
+                    "The level `nothing` mutes the room. The other levels unmute the room, and need cluster version 6.",
+                )
                 .errors(&[Code::Conflict]),
             put_level,
         );

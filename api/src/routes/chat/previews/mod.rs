@@ -31,8 +31,10 @@ pub(super) fn routes(table: Table) -> Table {
             set_settings,
         )
         .add(
-            Operation::new(wire::LIST_LINK_PREVIEWS, "Read the previews of a message's links")
-                .description("A message has a preview only if its attribute `link_preview` is a number."),
+            Operation::new(wire::LIST_LINK_PREVIEWS, "Read the previews of a message's links").description(
+                "When a preview is ready, the node sets the message's attribute `link_preview` to a number. A \
+                 message without this number has no preview.",
+            ),
             list,
         )
         .add(
