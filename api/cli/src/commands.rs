@@ -31,7 +31,7 @@ pub enum ClientCommand {
     Tail(tail::Tail),
     /// List your rooms with their unread counts, most recently active first
     Inbox(inbox::Inbox),
-    /// List your mentions or threads in all rooms
+    /// List the messages that mention you, or the threads that you follow, in all rooms
     Mentions(mentions::Mentions),
     /// Search messages for words
     Search(search::Search),
@@ -54,7 +54,7 @@ pub enum ClientCommand {
     Unpin(pins::Pin),
     /// Show a room's pinned messages
     Pins(pins::Pins),
-    /// Turn previews of links on or off, or remove one
+    /// Turn link previews on or off, or remove a message's preview
     #[command(subcommand)]
     Previews(previews::Previews),
     /// List the threads of a room
@@ -125,7 +125,7 @@ pub enum ClientCommand {
     /// Let people use the cluster's rooms with Matrix clients (admins only)
     #[command(subcommand)]
     Matrix(matrix::Matrix),
-    /// Have a service check messages before they are stored (admins only)
+    /// Let your own web service, such as a spam filter, check messages before they are stored (admins only)
     #[command(subcommand)]
     Check(check::Check),
     /// Acquire, renew and release locks, or run a command while holding one

@@ -37,12 +37,14 @@ pub struct Global {
         value_name = "USER"
     )]
     pub acting: Option<String>,
-    /// Give up after this time, including retries and failover: 10 or 2.5 (seconds), 500ms, 1m or 2h [default: 30; 5
-    /// for status and doctor; 10 for bench; 24h for status --verify; 120 for import, export and backup; 600 without
-    /// progress for join and for node add, replace, promote and refill; none for erase]
+    /// Give up after this time, including retries and failover. Examples: 500ms, 1m, 2h, or 2.5 (seconds). The default
+    /// is 30s for most commands. It is 5s for `status` and `doctor`, 10s for `bench`, 2m for `import`, `export` and
+    /// `backup`, and 24h for `status --verify`. By default, `erase` waits without a limit. `join` and the `node`
+    /// commands add, replace, promote and refill give up by default after 10m without progress
     #[arg(long, global = true, env = "QUORATE_TIMEOUT", value_name = "TIME", value_parser = parse_time)]
     pub timeout: Option<Duration>,
-    /// Token to authenticate with: a session token from `quorate login`, or the root (administrator) token
+    /// Token to authenticate with: a session token from `quorate login`, a key from `quorate key create`, or the root
+    /// (administrator) token
     #[arg(
         long,
         global = true,

@@ -37,7 +37,8 @@ pub enum Undo {
     List,
     /// Show or set how long a deletion can be undone
     Time {
-        /// The new time, such as 12h. It also applies to earlier deletions, so 0s makes them all final
+        /// The new time, such as 12h, and at most half of the nodes' --erase-within. It also applies to earlier
+        /// deletions, so 0s makes them all final
         #[arg(value_parser = |text: &str| duration::parse_with_unit(text, Duration::ZERO..=TIME_MAX))]
         time: Option<Duration>,
     },
@@ -122,13 +123,13 @@ async fn all(client: &Client) -> Result<Vec<Deletion>, Failure> {
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Undelete {
-    /// The name at the time of the deletion
+    /// The name that the room or user had when it was deleted
     #[arg(value_name = "OLD_NAME")]
     deleted: String,
-    /// Another name; needed if the old one has been taken
+    /// Bring the room or user back under this name; needed if the old name has been taken
     #[arg(long)]
     name: Option<String>,
-    /// The id from `quorate undo list`; needed if several deletions have this name
+    /// The id from `quorate undo list`; needed if several deleted rooms or users had this name
     #[arg(long, value_name = "NUMBER")]
     id: Option<u64>,
 }

@@ -22,10 +22,11 @@ passkeys on the chat page.";
 pub enum Factor {
     /// Show your second factors
     Show {
-        /// Show this user's instead (admins only)
+        /// Show this user's second factors instead (admins only)
         user: Option<String>,
     },
-    /// Add an authenticator app: shows a secret, reads its code from standard input, and prints any new recovery codes
+    /// Add an authenticator app. The command shows a secret to enter in the app, and reads the app's code from standard
+    /// input. If this is your first second factor, it also prints your recovery codes
     AddTotp,
     /// Remove your authenticator app
     RemoveTotp,
@@ -36,7 +37,7 @@ pub enum Factor {
     },
     /// Replace your recovery codes, and print the new ones
     RecoveryCodes,
-    /// Remove all second factors of a user, so that the password alone signs in (that user and admins only)
+    /// Remove all second factors of a user, who can then sign in with the password alone (that user and admins only)
     Reset { user: String },
 }
 

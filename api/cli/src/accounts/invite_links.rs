@@ -18,7 +18,7 @@ const EXAMPLES: &str = "Examples:
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum Invite {
-    /// Make a link and print it; it is not shown again
+    /// Create an invite link and print it; it is not shown again
     Create {
         #[command(flatten)]
         terms: Terms,
@@ -26,33 +26,34 @@ pub enum Invite {
         #[arg(long, value_name = "N")]
         uses: Option<u32>,
     },
-    /// Send each address a link that works once
+    /// Send each e-mail address an invite link that works once
     Mail {
         /// E-mail addresses
         #[arg(required_unless_present = "imported")]
         addresses: Vec<String>,
-        /// Invite up to 4000 imported people who cannot sign in yet
+        /// Invite the people from `quorate import` who have an e-mail address but cannot sign in yet, up to 4000 at a
+        /// time (admins only)
         #[arg(long)]
         imported: bool,
         #[command(flatten)]
         terms: Terms,
     },
-    /// List the open links, newest first
+    /// List the open invite links, newest first
     List,
-    /// End a link
+    /// Revoke an invite link, so that it stops working
     Revoke {
         /// Number of the link, as shown by `invite list`
         id: u64,
     },
     /// Show or change who may invite, and the rooms in which new people start
     Policy {
-        /// Whether everybody but guests may invite
+        /// Whether all users except guests may invite new people
         #[arg(long, value_name = "BOOL")]
         all_users: Option<bool>,
-        /// Replace the users who may invite besides admins
+        /// The users who may invite new people, in addition to admins. Replaces the earlier list
         #[arg(long, value_name = "USER", num_args = 0..)]
         inviters: Option<Vec<String>>,
-        /// Replace the default rooms
+        /// The rooms that new people join automatically. Replaces the earlier list
         #[arg(long, value_name = "ROOM", num_args = 0..)]
         default_rooms: Option<Vec<String>>,
     },
@@ -60,10 +61,10 @@ pub enum Invite {
 
 #[derive(Debug, Args)]
 pub struct Terms {
-    /// What a new account becomes: user, guest or admin [default: user]
+    /// The kind of account that the link creates: user, guest or admin [default: user]
     #[arg(long, value_parser = parse_role)]
     role: Option<InviteRole>,
-    /// A room to join; may be repeated
+    /// A room that the invited people join; may be repeated
     #[arg(long = "room", value_name = "ROOM")]
     rooms: Vec<String>,
     /// Let the link expire after this many days

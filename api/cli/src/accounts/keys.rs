@@ -17,7 +17,7 @@ const EXAMPLES: &str = "Examples:
 
 A key is a token that acts as its user. It stops working when you revoke it, or when the user's
 password changes. A key that an admin created for another user also stops working when that admin
-loses the admin role. A key that root created keeps working when admins change.";
+loses the admin role. A key that root created does not depend on any admin.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]

@@ -32,7 +32,7 @@ pub enum Mail {
         /// The recipient
         email: String,
     },
-    /// Stop sending e-mail (admins only)
+    /// Stop sending e-mail (admins only). Unsent mails are dropped, and the links in sent mails stop working
     Off(Confirmation),
     /// Show your e-mail address, or request a confirmation link for an address
     Address {
@@ -64,10 +64,10 @@ pub struct SetServer {
     /// How the connection is encrypted
     #[arg(long, default_value = "starttls", value_parser = ["starttls", "tls", "none"])]
     security: String,
-    /// User name at the server
+    /// User name for signing in to the SMTP server
     #[arg(long, requires = "password_file")]
     login: Option<String>,
-    /// File with the password at the server
+    /// File with the password for signing in to the SMTP server
     #[arg(long, value_name = "FILE", requires = "login")]
     password_file: Option<PathBuf>,
     /// The address from which mails come
@@ -76,8 +76,8 @@ pub struct SetServer {
     /// URL of the chat page, used for the links in mails
     #[arg(long, value_name = "URL")]
     base_url: String,
-    /// How long a message stays unread before the user gets a digest (a mail about unread messages); 0s turns digests
-    /// off
+    /// How long a mention or a direct message stays unread before the user gets a digest (a mail about such messages);
+    /// 0s turns digests off
     #[arg(long, value_name = "TIME", default_value = "15m", value_parser = |text: &str| duration::parse_with_unit(text, Duration::ZERO..=DAY))]
     digest_after: Duration,
 }

@@ -20,8 +20,8 @@ const EXAMPLES: &str = "Examples:
   quorate notify settings --level all --quiet 22:00-07:00 --time-zone Europe/Berlin --as alice
   quorate notify remove pager --as alice
 
-You are notified of unread messages only while you have no live feed open, such as the web page or
-`quorate tail` without a room. A device that was added with a session token is removed when that
+You are not notified of messages while one of your clients follows all your rooms, as the chat page or
+`quorate tail` without a room does. A device that was added with a session token is removed when that
 session ends. A device's URL must have a public address, or one that the nodes allow with
 --outgoing-allow.";
 
@@ -48,7 +48,8 @@ pub enum Notify {
         /// The phone's token from Apple's PushKit. Notifications of incoming calls are sent to this token
         #[arg(long, value_name = "TOKEN", conflicts_with_all = ["url", "web_push"])]
         voip_token: Option<String>,
-        /// Sign the requests to --url with the secret in this file: whsec_ and 24 to 64 random bytes in base64
+        /// Sign the requests to --url with the secret in this file. The secret is `whsec_` followed by 24 to 64 random
+        /// bytes in base64
         #[arg(long, value_name = "FILE", conflicts_with_all = ["phone_token", "web_push"])]
         secret_file: Option<PathBuf>,
         /// Pause this device when another user adds the same URL. Browsers and phones behave this way even without this
@@ -68,7 +69,8 @@ pub enum Notify {
     },
     /// Show your notification settings, or change the ones given as options
     Settings {
-        /// Which messages to be notified of: all, mentions (includes direct messages) or nothing
+        /// Which messages to be notified of: all, mentions or nothing. `mentions` includes direct messages and replies
+        /// in threads that you follow
         #[arg(long, value_parser = |word: &str| NotificationLevel::try_from(word.to_owned()))]
         level: Option<NotificationLevel>,
         /// Daily quiet hours without notifications, such as 22:00-07:00
@@ -91,7 +93,7 @@ pub enum Notify {
     },
     /// Print the public key that browsers need to create a Web Push subscription
     Key,
-    /// Store and test the credentials for Firebase and Apple (for admins)
+    /// Store and test the credentials with which the cluster notifies phones through Firebase and Apple (for admins)
     #[command(subcommand)]
     App(PushApps),
 }

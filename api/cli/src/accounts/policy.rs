@@ -32,48 +32,53 @@ const LIMITS: [&str; 5] = [
 pub enum Policy {
     /// Show the rights of users and of guests
     Show,
-    /// Choose a preset or change single rights; what you do not give is unchanged
+    /// Choose a preset or change individual settings. Without --preset, settings that you do not give are unchanged
     #[command(after_help = EXAMPLES)]
     Set {
-        /// Replace all rights and password rules first. `team`: people who trust each other. `community`: strangers can
-        /// join
+        /// Reset all rights and password rules to this preset, and then apply the other options. `team` is for people
+        /// who trust each other. `community` is for a cluster where strangers can get an account
         #[arg(long, value_parser = ["team", "community"])]
         preset: Option<String>,
-        /// Change a right of users, as `policy show` names it; may be repeated. A limit is a number or `none`
+        /// Change a right of users; may be repeated. `policy show` lists the rights and their values. For a limit, give
+        /// a number, or `none` for no limit
         #[arg(long, value_name = "RIGHT=VALUE", value_parser = parse_right)]
         users: Vec<(String, Value)>,
         /// Change a right of guests; may be repeated
         #[arg(long, value_name = "RIGHT=VALUE", value_parser = parse_right)]
         guests: Vec<(String, Value)>,
-        /// Number of characters in the shortest new password
+        /// Minimum number of characters in a new password
         #[arg(long, value_name = "N")]
         password_chars_min: Option<u32>,
-        /// Whether users must enter their current password to change it or to add another way to sign in
+        /// Whether users must enter their current password to change it. If they have no second factor, they must then
+        /// also enter it to add another way to sign in
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         confirm_password: Option<bool>,
-        /// Whether users who sign in through an issuer (an external identity provider) may add a password, a second
-        /// factor or a key
+        /// Whether users who have no password and sign in through an issuer (an external identity provider) may add a
+        /// password, a second factor or a key
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         issuer_passwords: Option<bool>,
-        /// Whether admins who sign in with a password alone have only a user's rights, until they show a second factor
+        /// With true, an admin who signs in with a password alone has only a user's rights, until the admin uses or
+        /// adds a second factor in that session
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         admin_second_factor: Option<bool>,
-        /// With true, users who have no password or passkey cannot add a way to sign in. When an admin loses the admin
-        /// role, the passwords, identities and roles that this admin set for others are removed. Read api/policy.md in
-        /// the manual first, for the other effects
+        /// With true, users who have neither a password nor a passkey cannot add a way to sign in. Also, when an admin
+        /// loses the admin role, the passwords, identities and roles that this admin set for others are removed. There
+        /// are more effects: read api/policy.md in the manual first
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         strict_grants: Option<bool>,
-        /// Whether a node that has had no leader for 8 s refuses the reads of users, and ends its streams
+        /// With true, a node that has had no leader for 8 s refuses users' reads and closes their streams
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         require_leader: Option<bool>,
-        /// With true, redacting a message also removes its custom `kind` and hashes its `client_id`. Refused requests
-        /// are not remembered under their idempotency keys. See api/policy.md in the manual for the other effects
+        /// With true, redacting a message also removes its custom `kind` and hashes its `client_id`. Also, refusals are
+        /// not stored under idempotency keys, because they may name a room or a user. See api/policy.md in the manual
+        /// for the other effects
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         strict_deletion: Option<bool>,
-        /// Issuer (`iss`) whose tokens create guests; may be repeated, and replaces the earlier list
+        /// New users who sign in through this issuer (the `iss` of its tokens) become guests; may be repeated. Replaces
+        /// the earlier list
         #[arg(long, value_name = "ISSUER", conflicts_with = "no_guest_issuers")]
         guest_issuer: Vec<String>,
-        /// Let the tokens of all issuers create users, not guests
+        /// Empty the list that --guest-issuer has set
         #[arg(long)]
         no_guest_issuers: bool,
     },

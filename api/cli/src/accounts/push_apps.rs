@@ -74,7 +74,8 @@ pub struct PutApp {
     /// Use Apple's sandbox: for builds from Xcode, but not for TestFlight or the App Store
     #[arg(long, conflicts_with = "firebase")]
     sandbox: bool,
-    /// Leave out the text, the room's title and the file's name, which Google or Apple could read
+    /// Leave the message's text, the room's title and the file's name out of notifications, so that Google or Apple
+    /// cannot read them
     #[arg(long)]
     hide_text: bool,
     /// Send to this HTTP/2 server instead of Google's or Apple's

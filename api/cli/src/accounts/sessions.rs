@@ -36,8 +36,8 @@ pub enum Session {
         #[arg(long, value_name = "SECONDS")]
         ttl_s: Option<u64>,
     },
-    /// Confirm your identity with your second factor or your password. For the next five minutes, you can change how
-    /// you sign in
+    /// Confirm your identity with your second factor, or with your password if you have no second factor. For the next
+    /// five minutes, you can change how you sign in
     Confirm {
         /// Code from your authenticator app, or a recovery code. Without it, the command reads your password
         #[arg(long)]

@@ -22,12 +22,13 @@ const EXAMPLES: &str = "Examples:
   quorate user list --output json";
 
 const ERASE: &str = "\
-The command redacts the user's messages, and removes their reactions, files, invitations, reports
-and room hooks. The user's name is replaced with `(erased)`, but stays in room names and in texts
-that others wrote. Some rooms that the user created are deleted too: direct rooms, and rooms without
-other members. But a room stays if somebody else has written in it, or if it has over 1000 messages.
-Erasing a user cannot be undone. The command waits until the cluster has finished; the work goes on
-if you interrupt it. Afterwards, `quorate erase` removes the old data from the disks.
+The command redacts the user's messages, and removes their reactions, files, invitations, reports,
+incoming hooks and single-room outgoing hooks. The user's name is replaced with `(erased)`, but stays in
+room names and in texts that others wrote. Some rooms that the user created are deleted too: direct
+rooms, and rooms without other members. But such a room stays if somebody else has written in it, or if
+it has over 1000 messages. Erasing a user cannot be undone. The command waits until the cluster has
+finished; the work goes on if you interrupt it. Afterwards, `quorate erase` removes the old data from
+the disks.
 
 Examples:
   quorate user erase mallory
@@ -104,8 +105,8 @@ pub enum User {
         /// JSON object to merge into the user's attributes; a null value removes that key
         #[arg(long, value_name = "JSON", value_parser = parse_object)]
         attributes: Option<Attributes>,
-        /// Set a new password: prompt for it on a terminal, or read one line from standard input. Ends the user's other
-        /// sessions
+        /// Set a new password: prompt for it on a terminal, or read one line from standard input. Ends the user's keys
+        /// and sessions, except the session that makes the change
         #[arg(long, conflicts_with = "no_password")]
         password_stdin: bool,
         /// New role. `user`: an ordinary user. `service`: a trusted program, which may also read the feed of all
@@ -116,11 +117,12 @@ pub enum User {
         /// Whether the user is a guest, who has only the rights that `quorate policy show` lists for guests
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         guest: Option<bool>,
-        /// Whether the user is a bot. A bot may read the changes in its rooms through a consumer group that has the
-        /// bot's name
+        /// Whether the user is a bot. A bot may read the changes in its rooms through a consumer group (see `quorate
+        /// consumer`) that has the bot's name
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         bot: Option<bool>,
-        /// Remove the password, which disables sign-in by password and ends the user's other sessions
+        /// Remove the password. This disables sign-in by password, and ends the user's keys and sessions, except the
+        /// session that makes the change
         #[arg(long)]
         no_password: bool,
     },
@@ -157,8 +159,8 @@ pub enum User {
         #[arg(long, num_args = 2, value_names = ["ISSUER", "SUBJECT"])]
         remove: Vec<String>,
     },
-    /// Delete a user; their messages stay. From cluster version 6 on, an admin can undo the deletion, by default for a
-    /// day
+    /// Delete a user; their messages stay. By default, an admin can undo the deletion for a day. That needs cluster
+    /// version 6 or later (see `quorate upgrade status`)
     Delete { user: String },
     /// Bring a deleted user back, with their password and rooms (admins only)
     #[doc(hidden)]

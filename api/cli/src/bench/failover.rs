@@ -57,8 +57,8 @@ pub struct Failover {
     /// Messages to send per second, at least 10. A higher rate measures the interruption of writes more precisely
     #[arg(long, value_name = "PER-SECOND", default_value_t = 500.0, value_parser = parse_rate)]
     rate: f64,
-    /// How long to leave the cluster undisturbed. This pause is made before each round, after the new leader takes
-    /// over, and after the old leader is back
+    /// How long to leave the cluster undisturbed. The benchmark waits this long before each round, after the new leader
+    /// takes over, and after the old leader is back
     #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse_time)]
     #[serde(serialize_with = "seconds")]
     calm: Duration,

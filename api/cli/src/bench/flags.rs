@@ -91,8 +91,8 @@ pub(crate) struct Rooms {
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = count(ROOMS_MAX))]
     pub(super) rooms: u64,
     /// The number of users to create. Each user joins every room, and the benchmark's clients are spread over these
-    /// users. With 0, all requests are made as root (the administrator), or as the user given by --token or --as
-    /// [default: 8; always 0 with --token or --as]
+    /// users. With 0, all requests are made as root (the administrator). With --token or --as, no users are created,
+    /// and all requests are made as that user [default: 8]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(0..=MEMBERS_MAX as u64))]
     pub(super) members: Option<u64>,
     /// The size of each message's text. The first 16 bytes identify the message when it is read back

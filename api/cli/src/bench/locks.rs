@@ -22,9 +22,9 @@ const EXAMPLES: &str = "Examples:
   quorate bench locks --owners 64 --locks 16 --hold 5ms
 
 A hand-over is timed from when one owner starts to release a lock until the next owner has it.
-Taking a lock that is already free is counted as `acquire`. The run fails if two owners hold one
-lock at the same time, or if a fencing token does not increase. Only the names and last tokens of
-the locks remain in the cluster afterwards.";
+Taking a lock that is already free is reported separately, as `acquire`. The run fails if two owners
+hold one lock at the same time, or if a new owner's token is not higher than the previous owner's. Only
+the names and last tokens of the locks remain in the cluster afterwards.";
 
 #[derive(Debug, clap::Args, Serialize)]
 #[command(after_help = EXAMPLES)]

@@ -21,7 +21,7 @@ struct SendArgs {
     #[arg(long)]
     keyed: bool,
     /// The transport. http: one HTTP request per send; ws: the clients share WebSockets, one per 16 clients unless
-    /// --connections sets their number
+    /// --connections sets the number of WebSockets
     #[arg(long, value_enum, default_value_t = TransportArg::Http)]
     over: TransportArg,
 }

@@ -17,8 +17,9 @@ Examples:
   quorate changes --no-follow --output json         # print all retained changes as JSON lines
   quorate changes --from 1.1.907                    # resume after the change at this position
 
-Only admins and services can read changes. The command keeps running when nodes fail. To have the
-cluster remember your position, or to share the changes among workers, use `quorate consumer`.";
+Only admins and users with the role `service` can read changes. The command keeps running when nodes
+fail. To have the cluster remember your position, or to share the changes among workers, use
+`quorate consumer`.";
 
 /// The largest page size that the API allows.
 const PAGE: u32 = 1000;

@@ -26,9 +26,9 @@ Examples:
   quorate consumer dead mailer                 # list changes that failed too often
   quorate consumer requeue mailer
 
-Admins and services can use consumer groups. A bot can use one group, whose name must be the bot's
-user name. The cluster remembers each group's position. Each change is delivered at least once, to
-one member of the group, and in order within its room.";
+Admins and users with the role `service` can use consumer groups. A bot can use one group, whose name
+must be the bot's user name. The cluster remembers each group's position. Each change is delivered at
+least once, to one of the group's workers. The changes of a room are delivered in order.";
 
 const PUT_EXAMPLES: &str = "\
 Examples:
@@ -57,8 +57,8 @@ pub enum Consumer {
         /// The name of the consumer group
         group: String,
         /// Where the group starts to read: `now`, `start` (the oldest change that the cluster still keeps), or a
-        /// position printed by `quorate changes`. An existing group moves there and drops the changes that it has not
-        /// yet acknowledged
+        /// position printed by `quorate changes`. If the group exists, it moves to that position and drops the changes
+        /// that it has not yet acknowledged
         #[arg(long, visible_alias = "position", value_name = "POSITION")]
         from: Option<String>,
         #[command(flatten)]
@@ -66,8 +66,7 @@ pub enum Consumer {
         /// Deliver a change again if it is not acknowledged within this time, from 100ms to 60m [default: 30s]
         #[arg(long, value_name = "TIME", value_parser = parse_ttl)]
         visibility: Option<Duration>,
-        /// Give up on a change after N failed deliveries and list it under `consumer dead`, from 1 to 1000 [default:
-        /// 10]
+        /// Give up on a change after N failed deliveries (1 to 1000), and list it under `consumer dead` [default: 10]
         #[arg(long, value_name = "N")]
         attempts_max: Option<u32>,
     },

@@ -32,9 +32,9 @@ command exits, the next candidate leads. If leadership is lost or cannot be rene
 stopped as described in `quorate lock run --help`, and elect exits with 1. Use a service manager to
 restart it.
 
-The command's environment has QUORATE_LOCK (the election's name) and QUORATE_LOCK_TOKEN (the fencing
-token). Pass them in the If-Lock header or with --if-lock, so that a former leader's writes are
-rejected.
+The command's environment has QUORATE_LOCK (the election's name) and QUORATE_LOCK_TOKEN (a number that
+is higher for each new leader). Pass them in the If-Lock header or with `quorate record put --if-lock`,
+so that a former leader's writes are rejected.
 
 The exit codes are the same as for `quorate lock run`.";
 
@@ -52,8 +52,8 @@ pub struct Elect {
     /// This candidate's name, which must be unique among all processes [default: user@host:pid plus a random suffix]
     #[arg(long, conflicts_with_all = ["show", "watch"])]
     id: Option<String>,
-    /// How long a candidate stays in the election without sending a heartbeat, from 1s to 60m. If the leader misses
-    /// this limit, the next candidate becomes leader
+    /// How long a candidate stays in the election without sending a heartbeat, from 1s to 60m. If the leader sends none
+    /// for this long, the next candidate becomes leader
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_run_ttl, conflicts_with_all = ["show", "watch"])]
     ttl: Duration,
     /// Any JSON value to publish with this candidate's name, such as its address

@@ -21,10 +21,11 @@ Examples:
   quorate hook retry crm 1.1.907
   url=$(quorate hook incoming create tea builds --as alice)
 
-The leader posts each change to the hook's URL, at least once and in order within its room. The
-receiver should verify the webhook-signature header with the hook's secret (see Standard Webhooks).
-The URL's address must be public, or allowed by the nodes' --outgoing-allow. Admins and services can
-create any hook. A room's owner can create a hook for that room with --room.";
+The leader node posts each change to the hook's URL at least once. The changes of a room arrive in
+order. The receiver should verify the webhook-signature header with the hook's secret (see Standard
+Webhooks). The URL's address must be public, or allowed by the nodes' --outgoing-allow. Admins and users
+with the role `service` can create any hook. A room's owner can create a hook for that room with
+--room.";
 
 const INCOMING_EXAMPLES: &str = "\
 Examples:

@@ -26,8 +26,8 @@ Examples:
   quorate record put stock longjing 11 --if-rev 41           # exits with 1 unless the revision is still 41
   quorate record list stock --prefix long
 
-Only admins and services may use records. A value is JSON of up to 64 KiB. To change several records at once, use
-`quorate txn`.";
+Only admins and users with the role `service` may use records. A value is JSON of up to 64 KiB. To
+change several records at once, use `quorate txn`.";
 
 /// The maximum number of characters of a value that a table shows.
 const VALUE_CHARS_MAX: usize = 80;
@@ -82,8 +82,8 @@ pub enum Record {
 /// A lock that guards a write.
 #[derive(Debug, clap::Args)]
 pub struct Fence {
-    /// Write only if the lock, or the leadership of the election, called NAME is still held with TOKEN. In a command
-    /// started by `lock run` or `elect`, pass "$QUORATE_LOCK:$QUORATE_LOCK_TOKEN"
+    /// Write only if the lock NAME is still held with TOKEN. NAME can also be an election, and TOKEN its leader's
+    /// token. In a command started by `lock run` or `elect`, pass "$QUORATE_LOCK:$QUORATE_LOCK_TOKEN"
     #[arg(long, value_name = "NAME:TOKEN", value_parser = parse_fence)]
     if_lock: Option<(String, u64)>,
 }

@@ -20,10 +20,12 @@ const EXAMPLES: &str = r#"Examples:
 
 Each condition in "if" has a "path", and either "rev" (the expected revision) or "absent": true. If all conditions
 hold, the operations in "then" run; otherwise those in "else" run. Each operation is a write request of the HTTP API.
-If one is refused, none is applied. A transaction can have up to 128 conditions and 128 operations.
+If one is refused, none is applied. A transaction can have up to 128 conditions, and up to 128
+operations in each of "then" and "else".
 
-If a condition does not hold and there is no "else", nothing is written and the exit code is 1. With an "else", the
-exit code is 0, and the field "succeeded" of --output json is false."#;
+If a condition does not hold and there is no "else", nothing is written and the exit code is 1. If the
+"else" operations run instead, the exit code is 0, and the field "succeeded" of --output json is
+false."#;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

@@ -21,7 +21,8 @@ const EXAMPLES: &str = "Examples:
   quorate file get $id small.jpg --width 320 --as bob
   quorate file link $id --as bob
 
-A file from `file put` is deleted once nothing has referred to it for a day, or sooner by an erasure.";
+A file is deleted once no message or avatar has used it for a day. If a file was in use and no longer is,
+`quorate erase` or a nearly full disk can delete it sooner.";
 
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
@@ -55,7 +56,7 @@ pub enum File {
         /// The file's id, as printed by `file put` and `history`
         id: String,
     },
-    /// Print a URL from which anyone can download the file for 15 minutes
+    /// Print a URL from which anyone can download the file for up to 15 minutes
     #[command(after_help = EXAMPLES)]
     Link {
         /// The file's id, as printed by `file put` and `history`

@@ -15,12 +15,12 @@ const EXAMPLES: &str = "Examples:
   quorate tail --as alice          # follow new messages in all of these rooms
 
 The column IN THREADS counts the unread replies in the threads that you follow. In that column, the
-number after @ counts your unread mentions.";
+number after @ counts your unread mentions in all threads of the room.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Inbox {
-    /// List only rooms with this attribute, and no invitations
+    /// List only rooms with this attribute. Your invitations to rooms are then left out
     #[arg(long, value_name = "KEY:VALUE")]
     attribute: Option<String>,
     /// Maximum number of rooms to list [default: all]

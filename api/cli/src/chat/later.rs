@@ -23,7 +23,8 @@ pub enum Later {
         /// When to send it (RFC 3339, such as 2027-01-31T09:00:00+01:00), at most 366 days ahead
         #[arg(long, value_name = "TIME")]
         at: String,
-        /// Name of the message; it replaces a scheduled one with this name [default: a new name]
+        /// Name by which you can cancel the message. If you have a scheduled message with this name, it is replaced
+        /// [default: a random name]
         #[arg(long)]
         name: Option<String>,
         /// Mention a member (case is ignored) or a group of users; may be repeated

@@ -18,13 +18,13 @@ const HEADER: [&str; 5] = ["room", "seq", "unread", "by", "text"];
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Mentions {
-    /// List the threads that you follow instead
+    /// List the threads that you follow, instead of your mentions
     #[arg(long)]
     threads: bool,
     /// List only what you have not read
     #[arg(long)]
     unread: bool,
-    /// Maximum number to list
+    /// Maximum number of mentions or threads to list
     #[arg(long, default_value_t = 50)]
     limit: u32,
 }

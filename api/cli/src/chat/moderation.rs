@@ -18,8 +18,8 @@ const EXAMPLES: &str = "Examples:
   quorate moderate reports                            # list open reports (admins only)
   quorate moderate reports --room lobby --as alice    # list the reports of a room
 
-The room's owners and moderators, and admins, may invite, ban and redact. In a Matrix room, power
-levels decide.";
+The room's owners and moderators, and admins, may invite, ban and redact. In a room that a Matrix client
+created, the room's Matrix power levels decide who may do so.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
@@ -52,7 +52,8 @@ pub enum Moderate {
         #[arg(long, conflicts_with = "user", value_name = "NUMBER")]
         id: Option<u64>,
     },
-    /// Report a message to the admins and, except in a direct room, the room's moderators
+    /// Report a message to the admins. Except in a direct room, the room's owners and moderators also see the report,
+    /// unless it is about their own message
     Report { room: String, seq: u64, reason: String },
     /// List open reports, oldest first: all of them (admins only), or those of one room
     Reports {

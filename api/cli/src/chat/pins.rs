@@ -12,8 +12,8 @@ const EXAMPLES: &str = "Examples:
   quorate pins lobby
   quorate unpin lobby 17 --as alice
 
-The room's owners and moderators, and admins, may pin messages. In a Matrix room, power levels decide.
-A room can have up to 100 pinned messages.";
+The room's owners and moderators, and admins, may pin messages. In a room that a Matrix client created,
+the room's Matrix power levels decide who may pin. A room can have up to 100 pinned messages.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

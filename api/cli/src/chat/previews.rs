@@ -13,11 +13,12 @@ const EXAMPLES: &str = "Examples:
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum Previews {
-    /// Show whether links get previews
+    /// Show whether links get previews (admins only)
     Status,
-    /// Turn previews on. The leader node then fetches the first link in new messages, except in code
+    /// Turn previews on (admins only). The leader node then fetches the first link of each new message. Links between
+    /// backticks are ignored
     On,
-    /// Turn previews off. Existing previews stay
+    /// Turn previews off (admins only). Existing previews stay
     Off,
     /// Show the title of a message's preview
     Show(PreviewOf),

@@ -27,10 +27,10 @@ pub struct React {
     /// Remove the reaction instead of adding it
     #[arg(long)]
     remove: bool,
-    /// Remove this user's reaction instead of your own. For owners and moderators
+    /// Remove this user's reaction instead of your own. Only for admins and the room's owners and moderators
     #[arg(long, requires = "remove")]
     user: Option<String>,
-    /// Like `--user`, but with the id that `quorate reactions` shows, which also works for a deleted user
+    /// Like `--user`, but takes the user's id, as shown by `quorate reactions`. This also works for a deleted user
     #[arg(long, value_name = "ID", requires = "remove", conflicts_with = "user")]
     user_id: Option<u64>,
 }

@@ -16,7 +16,8 @@ const EXAMPLES: &str = "Examples:
   quorate unread lobby 17 --as alice          # mark the room as unread from message 17 on
   quorate receipts lobby                      # show how far each member has read
 
-Sending an ordinary message outside a thread also marks the room as read up to that message.";
+Sending a message also marks the room as read up to that message. Replies in threads, scheduled messages
+and `system` messages do not.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -89,7 +90,8 @@ impl Receipts {
 #[command(after_help = EXAMPLES)]
 pub struct Unread {
     room: String,
-    /// Sequence number of the first message to read again
+    /// Sequence number of the first message that you want to read again. The mark is only a reminder: unread counts and
+    /// read receipts do not change
     #[arg(required_unless_present = "off", conflicts_with = "off")]
     seq: Option<u64>,
     /// Remove the mark

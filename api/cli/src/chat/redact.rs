@@ -11,8 +11,8 @@ const EXAMPLES: &str = "Example:
 
 Removes the message's text and all its earlier versions. The history still shows that the message
 existed and who sent it. The sender, the room's owners and moderators, and admins may redact a
-message. In a direct room, members can redact only their own messages. In a Matrix room, power
-levels decide.";
+message. In a direct room, only admins can redact another person's messages. In a room that a Matrix
+client created, the room's Matrix power levels decide who may redact.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

@@ -50,7 +50,7 @@ pub enum Room {
     List {
         /// Search words. Each must match the start of a word in the room's name or title
         words: Vec<String>,
-        /// List only rooms with this attribute; admins search all rooms for it
+        /// List only rooms with this attribute. For an admin, this includes rooms that the admin has not joined
         #[arg(long, value_name = "KEY:VALUE")]
         attribute: Option<String>,
         /// List all rooms, not only yours (admins only)
@@ -99,10 +99,12 @@ pub enum Room {
         /// Remove both retention limits, and keep all messages from now on
         #[arg(long, conflicts_with_all = ["keep_messages", "keep_days"])]
         keep_all: bool,
-        /// Who may send and edit messages: all who may read the room, its members, or only its owners and moderators
+        /// Who may send and edit messages: everybody who may read the room (all), its members (members), or only its
+        /// owners and moderators (moderators)
         #[arg(long, value_parser = ["all", "members", "moderators"])]
         send: Option<String>,
-        /// Slow mode: the time that a user must wait between two messages, such as 30s; 0s turns it off
+        /// Slow mode: the time that a user must wait between two messages, such as 30s; 0s turns it off. Owners,
+        /// moderators, admins and services do not have to wait
         #[arg(long, value_name = "TIME", value_parser = |text: &str| duration::parse_with_unit(text, Duration::ZERO..=Duration::from_secs(86_400)))]
         slow: Option<Duration>,
         /// With true, users who join this group room from now on can read only the messages sent while they are
@@ -118,10 +120,11 @@ pub enum Room {
         #[arg(long)]
         off: bool,
     },
-    /// Print the name of the room for your notes, and create it if there is none
+    /// Print the name of your private room for notes, and create that room if it does not exist
     #[doc(hidden)]
     Notes {},
-    /// Delete a room and its messages. From cluster version 6 on, an admin can undo the deletion, by default for a day
+    /// Delete a room and its messages. By default, an admin can undo the deletion for a day. That needs cluster version
+    /// 6 or later (see `quorate upgrade status`)
     Delete { room: String },
     /// Bring a deleted room back, with its members and messages (admins only)
     #[doc(hidden)]
@@ -141,7 +144,7 @@ pub enum Room {
     Add {
         room: String,
         user: String,
-        /// Role of the user in the room [default for a new member: member]
+        /// Role of the user in the room. Without this option, a new member gets the role `member`
         #[arg(long, value_enum)]
         role: Option<Role>,
     },

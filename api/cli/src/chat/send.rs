@@ -33,8 +33,8 @@ pub struct Send {
     /// Text of the message, or - to send each line of standard input as a message
     #[arg(required_unless_present_any = ["file", "file_id"])]
     text: Option<String>,
-    /// Send all of standard input as one message that readers see growing. It ends with the input, at 64 KiB, at ctrl-c,
-    /// or when a reader stops it
+    /// Send all of standard input as one message that readers see growing; give - as the text. The message ends when
+    /// the input ends, at 64 KiB, at ctrl-c, or when a reader stops it
     #[arg(long, conflicts_with_all = ["file", "file_id"])]
     stream: bool,
     /// Upload this file and attach it; may be repeated, for up to 10 files
@@ -43,8 +43,8 @@ pub struct Send {
     /// Attach a file that is already uploaded, by its id; may be repeated
     #[arg(long, value_name = "ID")]
     file_id: Vec<String>,
-    /// Your own id for the message (1 to 128 bytes); sending again with the same id does not create a duplicate. With
-    /// standard input, line n (from 1) gets the id ID:n
+    /// Your own id for the message (1 to 128 bytes); sending again with the same id does not create a duplicate. If
+    /// each line of standard input is a message, the lines get the ids ID:1, ID:2 and so on
     #[arg(long, value_name = "ID")]
     client_id: Option<String>,
     /// Reply to the message with this sequence number
@@ -56,7 +56,7 @@ pub struct Send {
     /// Mention this member of the room; may be repeated
     #[arg(long, value_name = "USER")]
     mention: Vec<String>,
-    /// Mention everybody in the room (normally for owners, moderators and admins)
+    /// Mention everybody in the room. Normally only the room's owners and moderators, and admins, may do this
     #[arg(long, conflicts_with = "mention")]
     mention_room: bool,
     /// Mention a member (case is ignored), a group of users, or `here` for the members who are online; may be repeated.

@@ -16,14 +16,14 @@ const EXAMPLES: &str = "Examples:
   quorate tail lobby --last 0                # only new messages
   quorate tail --as alice                    # new messages in all of alice's rooms
 
-Edits and redactions are printed as they happen, with the sequence number of their message. In JSON output they have
-an \"event\" field (\"edit\" or \"redact\"), which messages lack. If a node fails, the command resumes after the last
-message that it printed. Stop it with ctrl-c.";
+Edits and redactions are printed as they happen, with the sequence number of their message. In JSON
+output they have an \"event\" field (\"edit\" or \"redact\"), which new messages lack. If a node fails,
+the command resumes after the last message that it printed. Stop it with ctrl-c.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct Tail {
-    /// Room to follow [default: all your rooms, new messages only]
+    /// Room to follow. Without it, the command prints only new messages, from all your rooms
     room: Option<String>,
     /// Start at the message with this sequence number
     #[arg(long, value_name = "SEQ", requires = "room", conflicts_with = "last", value_parser = clap::value_parser!(u64).range(1..))]

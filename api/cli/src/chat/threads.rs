@@ -18,8 +18,8 @@ const EXAMPLES: &str = "Examples:
   quorate follow lobby 17 --as alice                 # notify alice of its replies, and count them in the inbox
   quorate read lobby --thread 17 --as alice          # mark its replies as read
 
-You follow a thread automatically if you wrote its first message, reply in it, or are mentioned in
-it.";
+As a member of the room, you follow a thread automatically if you wrote its first message, reply in it,
+or are mentioned in it.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -28,7 +28,7 @@ pub struct Threads {
     /// Maximum number of threads to list [default: all]
     #[arg(long)]
     limit: Option<u32>,
-    /// List only the threads that you follow and have not read, and those with an unread mention of you
+    /// List only followed threads with unread replies, and threads with an unread mention of you
     #[arg(long)]
     unread: bool,
 }

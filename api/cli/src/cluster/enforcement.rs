@@ -18,7 +18,7 @@ To turn authentication off:
 pub enum Auth {
     /// Show whether all nodes must run with --auth on
     Status,
-    /// Allow nodes to serve without --auth on. Anybody can then act as root, the administrator
+    /// Allow nodes to serve without --auth on. Anybody who can reach such a node can act as root, the administrator
     Off(Confirmation),
     /// Undo `auth off`, so that nodes must run with --auth on again
     On,

@@ -25,7 +25,7 @@ command.";
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Matrix {
-    /// Serve the Matrix client API beside /v1, on the same rooms
+    /// Serve the Matrix client API in addition to Quorate's own API. Both APIs show the same rooms
     #[command(after_help = EXAMPLES)]
     Enable {
         /// Your domain. It becomes the last part of Matrix ids, as in `@alice:example.org`. It need not be the address

@@ -17,7 +17,8 @@ Examples:
   quorate status            # show the nodes, the leader, and membership changes in progress
   quorate status --verify   # compare hashes of all nodes' data at the same log entry
 
-Exits with 1 if the cluster has no leader, or no voter can serve. With --verify, exits with 1 unless all nodes have the same data.";
+Exits with 1 if the cluster has no leader, or if none of its voting nodes can serve requests. With
+--verify, exits with 1 unless all nodes have the same data.";
 
 /// How long to wait for a node that has just started to find out who the leader is. This covers several Raft
 /// heartbeats.

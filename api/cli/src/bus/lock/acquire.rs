@@ -44,7 +44,7 @@ pub(crate) struct LockOptions {
     /// Any JSON value to store with the lock; `lock show` displays it
     #[arg(long, value_name = "JSON", value_parser = parse_json)]
     data: Option<Value>,
-    /// Acquire a shared (read) lock: other shared holders are allowed, an exclusive holder is not
+    /// Acquire a shared (read) lock. Others can hold the lock at the same time, but only if they also use --shared
     #[arg(long)]
     shared: bool,
 }

@@ -45,7 +45,7 @@ pub enum Lock {
     Renew(renew::Renew),
     /// Release a lock that you hold
     Release(release::Release),
-    /// Take a lock away from all its holders (admins and services only)
+    /// Take a lock away from all its holders (only for admins and users with the role `service`)
     Break(force::Break),
     /// Show who holds a lock, and who waits for it
     Show(show::Show),

@@ -23,7 +23,8 @@ Examples:
   quorate service show orders --healthy
   quorate service watch orders --haproxy /etc/haproxy/conf.d/orders.cfg --reload 'systemctl reload haproxy'
 
-Only admins and services may use the registry. An instance is removed if it sends no heartbeat within its ttl.";
+Only admins and users with the role `service` may use these commands. An instance is removed if it sends
+no heartbeat within its time to live (--ttl).";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]

@@ -31,13 +31,14 @@ use report::Report;
 const GUESTS_VERSION: u32 = 5;
 
 pub(super) const HELP: &str = "\
-Imports people, channels, direct messages, threads, reactions, pins, mentions, and the files that the
-export contains. Nothing is downloaded. Private channels stay private. Only root and admins can import.
-Formatting becomes Markdown, archived channels become archived rooms, and deactivated people are suspended.
+Imports people, channels, direct messages, threads, reactions, pins (except from Telegram), mentions,
+and the files that the export contains. Nothing is downloaded. Private channels stay private. Only root
+and admins can import. Formatting becomes Markdown. From Slack and Mattermost, archived channels become
+archived rooms, and deactivated people are suspended.
 
-All messages are read before anything is sent. Meanwhile the messages are kept in a temporary file
-in TMPDIR. The totals are printed to standard output. Anything that is left out or changed is listed
-on standard error.
+The command reads the whole export before it sends anything to the cluster. It keeps the messages in a
+temporary file in TMPDIR. The totals are printed to standard output. Anything that is left out or
+changed is listed on standard error.
 
 You can repeat the command after an interruption, or with a newer export. It sends only what is new,
 and applies later edits. What was deleted in Quorate stays deleted, unless --recreate names it.
@@ -48,7 +49,8 @@ is taken gets a number after the name. Use --dry-run first to see which names ch
 #[derive(Debug, Args)]
 #[non_exhaustive]
 pub struct Archive {
-    /// The export: a zip or a folder. Except for Slack, it may be a single file of messages
+    /// The export: a zip file or a folder. For Mattermost, Discord and Telegram, it may also be a single file of
+    /// messages
     #[arg(value_name = "EXPORT")]
     path: PathBuf,
     /// Show what would be imported and left out, and write nothing
@@ -58,19 +60,20 @@ pub struct Archive {
     /// private messages
     #[arg(long)]
     merge_users: bool,
-    /// Make this channel a public room although the export does not show that it was public. Give its name or
-    /// its id. Repeat the option for more channels, or give '*' for all such channels
+    /// Make this channel a public room although the export does not show whether it was public. Give its name or its
+    /// id. Repeat the option for more channels, or give '*' for all such channels
     #[arg(long, value_name = "CHANNEL")]
     public: Vec<String>,
-    /// Import this channel or person again although the room or user was deleted. Give the name or the id in the export.
-    /// Repeat the option, or give '*' for all. Erased users stay erased
+    /// Import this channel or person again although its room or user was deleted in Quorate. Give the name or the id
+    /// that the export uses. Repeat the option, or give '*' for all. Erased users stay erased
     #[arg(long, value_name = "NAME")]
     recreate: Vec<String>,
     /// Import the person with this id although an erased user had the same name. Use it only if they are different
     /// people; may be repeated
     #[arg(long, value_name = "ID")]
     namesake: Vec<String>,
-    /// A name for the installation that wrote the export. Exports with different names share no people and no rooms
+    /// A name of your choice for the server or workspace that the export comes from. Use different names to keep the
+    /// people and rooms of several servers apart
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
     /// The character encoding of the JSON files, such as windows-1252 [default: UTF-8, or as given by a byte order

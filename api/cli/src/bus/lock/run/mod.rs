@@ -44,9 +44,9 @@ When the command exits, the rest of its process group is killed and the lock is 
 
 If the lock cannot be renewed, the process group is stopped before the lock expires. SIGTERM comes a
 third of the ttl before the expiry, but at most 10 s before. SIGKILL comes 0.1 to 3.6 s before the
-expiry, depending on the ttl (1 s with the default ttl). If the lock is lost, the group gets SIGTERM
-immediately and SIGKILL within 1 s. The group is also killed if `lock run` itself is killed or
-stopped.
+expiry, depending on the ttl (1 s with the default ttl). If a renewal shows that the lock is already
+lost, the group gets SIGTERM immediately and SIGKILL within 1 s. The group is also killed if `lock run`
+itself is killed or stopped.
 
 A process that leaves the group (setsid, a daemon) or runs as another user (sudo, a setuid program) cannot be killed,
 so guard its writes with the token. If a process survives in the group, the lock is not released but left to expire.
