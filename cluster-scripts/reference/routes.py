@@ -92,7 +92,7 @@ def facts(route: Route, usual: Usual, common: Json) -> Iterator[str]:
             yield f"Frames ({side}): {type_of(schema, TYPES)}."
     takes_key = any(parameter["name"] == "Idempotency-Key" for parameter in route.parameters.values())
     if takes_key and not any("idempotency_mismatch" in error for error in route.errors):
-        yield "Accepts `Idempotency-Key`, but stores no result for it."
+        yield "Ignores `Idempotency-Key`: a repeated request runs again."
     taken = {key for key in route.parameters if key in common and common[key]["in"] != "path"}
     for label, keys in [("Also takes", taken - usual.parameters), ("Does not take", usual.parameters - taken)]:
         if keys:

@@ -27,8 +27,12 @@ pub struct Problem {
     pub retryable: bool,
     /// Whether the request took effect: `not_applied` or `unknown`.
     pub outcome: String,
-    /// Tells apart errors with the same code. It is `quota`, `slow_mode`, `suspended`, `read_only`, `check`,
-    /// `second_factor`, `confirmation`, `guesses`, `call_ended`, `call_full` or `not_in_call`.
+    /// Tells apart errors with the same `code`. `quota`: a quota is used up. `slow_mode`: the room's slow mode forbids
+    /// the send. `suspended`: the user is suspended. `read_only`: the room is archived, or read-only for the caller.
+    /// `check`: an external check refused the message or could not be reached. `second_factor`: a second factor is
+    /// needed besides the password. `confirmation`: prove your identity with `POST /v1/me/confirmation` first.
+    /// `guesses`: too many wrong codes were tried. `call_ended`: the call is over. `call_full`: the call has no place
+    /// for another participant. `not_in_call`: this `peer` is not in the call.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
 }

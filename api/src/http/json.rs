@@ -129,7 +129,8 @@ pub(crate) struct RoomPatch {
     pub(crate) retention: Option<Option<RetentionPatch>>,
     #[serde(deserialize_with = "nullable")]
     pub(crate) send: Option<Option<quorate_client::wire::Senders>>,
-    /// The time that an ordinary user must wait between two messages, at most a day. 0 or null turns slow mode off.
+    /// The time that a user must wait between two messages, at most a day. Owners, moderators, admins and services are
+    /// exempt. 0 or null turns slow mode off.
     #[serde(deserialize_with = "nullable")]
     #[schemars(range(max = 86_400_000))]
     pub(crate) slow_ms: Option<Option<u64>>,

@@ -26,8 +26,8 @@ const RETURN_TO: Parameter = Parameter::optional(
 const CHALLENGE: Parameter = Parameter::optional(
     "challenge",
     || json!({"type": "string", "pattern": "^[A-Za-z0-9_-]{43}$"}),
-    "The SHA-256 of a random secret that the client keeps, in base64url. To exchange the sign-in's ticket for a \
-     session, the client must then send that secret as `verifier` to `POST /v1/sessions`.",
+    "The base64url-encoded SHA-256 of a random secret that the client keeps. To exchange the sign-in's ticket for \
+     a session, the client must then send that secret as `verifier` to `POST /v1/sessions`.",
 );
 const ISSUER: &str = "The issuer's name, as `GET /v1/sign-in` lists it.";
 

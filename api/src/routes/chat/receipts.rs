@@ -24,8 +24,8 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::new(wire::PUT_RECEIPT, "Set how far the caller has read a room")
                 .description(
                     "`read` and `delivered` are message numbers, and never decrease. Sending a message also advances \
-                     both, except for replies in threads, imports and `system` messages. The response may take up to \
-                     a second, because the receipts of several users are written together.",
+                     both, unless it is imported, a `system` message or a reply in a thread. The response may take up \
+                     to a second, because the receipts of several users are written together.",
                 )
                 .errors(&[Code::Invalid]),
             put_one,

@@ -157,7 +157,8 @@ pub struct InvitePolicy {
     pub all_users: bool,
     /// The users who may invite even without `all_users`.
     pub inviters: Vec<String>,
-    /// The rooms that new users join automatically. Bots, services, guests and imported users do not join them.
+    /// The rooms that new users join automatically. Bots, services, guests and users who were imported with an e-mail
+    /// address do not join them.
     pub default_rooms: Vec<String>,
 }
 

@@ -22,7 +22,7 @@ pub struct Policy {
     /// Whether users must enter their password again before they change it or add another way to sign in.
     pub confirm_password: bool,
     /// Whether a user who signs in through an issuer (another sign-in system) may add a first password, a second factor
-    /// or an API key. It does not apply to guests.
+    /// or an API key. A guest who signs in only through an issuer may not, even if this is true.
     pub issuer_passwords: bool,
     /// Whether an admin who signs in with only a password has just a user's rights, until the admin uses or adds a
     /// second factor in that session.

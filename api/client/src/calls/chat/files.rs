@@ -28,7 +28,8 @@ pub struct File {
     pub width: Option<u32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub height: Option<u32>,
-    /// True if the file was attached to a message and has since been deleted. Ignore all other fields except `id` then.
+    /// True if the file was attached to a message and has since been deleted. In that case, ignore the other fields
+    /// except `id`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub removed: bool,
 }

@@ -128,8 +128,8 @@ pub struct Message {
     pub mentions: Option<Mentions>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<super::File>,
-    /// A running total of the room's messages that can count as unread, up to and including this one. Replies in
-    /// threads, imported messages and `system` messages do not raise it. Absent if 0.
+    /// A running total of the room's messages that can count as unread, up to and including this one. The total leaves
+    /// out imported messages, `system` messages and replies in threads. Absent if 0.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub count: u64,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -33,7 +33,12 @@ pub struct Scheduled {
     #[schemars(with = "schema::Time")]
     pub send_at: String,
     pub message: Post,
-    /// Why the message will not be sent: `no_access`, `read_only`, `limit`, `check`, `late`, `restored`, or else `refused`.
+    /// Why the message will not be sent. Absent while the message is waiting. `no_access`: the sender can no longer
+    /// access the room, or something that the message refers to is gone. `read_only`: the room is archived, or
+    /// read-only for the sender. `limit`: a quota or slow mode prevented the send. `check`: an external check refused
+    /// the message or could not be reached. `late`: the message could not be sent within an hour of `send_at`.
+    /// `restored`: the cluster was restored or recovered, so the message may have been sent already. `refused`: any
+    /// other reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
     #[schemars(with = "schema::Rev")]

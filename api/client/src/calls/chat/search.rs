@@ -11,9 +11,9 @@ use crate::wire::Message;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SearchQuery {
-    /// The words that a message must all contain, in its text or in the names of its files. Words in double quotes
-    /// must appear as a phrase. `word*` finds words by their beginning. It may be empty if a filter other than
-    /// `room` is set. The newest messages then come first.
+    /// The words that a message must all contain, in its text or in the names of its files. Words in double quotes must
+    /// appear as a phrase. `tea*` finds words that begin with `tea`. You may leave `text` empty if you set a filter
+    /// other than `room`. The newest messages then come first.
     pub text: String,
     /// The room to search. `None` searches all rooms of which the caller is a member.
     pub room: Option<String>,
