@@ -6084,11 +6084,11 @@ var MentionApi = class {
   constructor(quorate) {
     this.#quorate = quorate;
   }
-  /** Returns one page of the messages that mention the user, newest first. */
+  /** Returns one page of the messages that mention the user, newest first. More can follow an empty page. */
   list(query = {}) {
     return this.#quorate.get("/v1/me/mentions", { query: { ...query, unread: query.unread ? "true" : "false" } });
   }
-  /** Returns one page of the threads that the user follows, by their last reply. */
+  /** Returns one page of the threads that the user follows, by their last reply. More can follow an empty page. */
   threads(query = {}) {
     return this.#quorate.get("/v1/me/threads", { query: { ...query, unread: query.unread ? "true" : "false" } });
   }

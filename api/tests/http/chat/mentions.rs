@@ -62,22 +62,22 @@ async fn old_followed_threads_are_listed_behind_many_others() {
     let room = json!({"room": "tea", "kind": "group", "members": ["ann"]});
     node.post("/v1/rooms", room).await.expect(201);
     let (mut roots, mut replies, mut expected) = (Vec::new(), Vec::new(), Vec::new());
-    for seq in 1..=500_u64 {
+    for seq in 1..=4600_u64 {
         let (text, mut reply) = (json!(seq.to_string()), json!({"text": "a", "thread": seq}));
         roots.push(json!({"text": text}));
-        // The gap is longer than what one page searches.
-        if !(10..300).contains(&seq) {
+        // More threads are followed than one page sorts, and the gap is longer than what one page searches.
+        if !(10..2600).contains(&seq) {
             reply["mentions"] = json!(["ann"]);
             expected.insert(0, text);
         }
         replies.push(reply);
     }
-    for messages in [roots, replies] {
+    for messages in roots.chunks(1000).chain(replies.chunks(1000)) {
         node.post("/v1/rooms/tea/messages/batch", json!({"messages": messages}))
             .await
             .expect(201);
     }
-    assert_eq!(texts_of_pages(&node, "threads", "limit=50").await, expected);
+    assert_eq!(texts_of_pages(&node, "threads", "limit=500").await, expected);
 }
 
 #[tokio::test]

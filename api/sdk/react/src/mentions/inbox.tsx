@@ -8,6 +8,8 @@ import { ThreadBadges } from "../messages/thread-badges.js";
 import { LoadStatus, useLoaded } from "../ui/loaded.js";
 
 const PAGE = 25;
+/** After this many empty pages in a row, the list shows an empty page, from which the user can go on. */
+const EMPTY_PAGES_MAX = 10;
 
 export interface InboxProps {
   /** If set, each entry has a button that passes its message. For a thread, that is the first message. */
@@ -26,8 +28,11 @@ type Page = [items: Item[], nextCursor: string | undefined];
 
 /** Loads the next page that has items. A node limits the work for one page, so it can return an empty one. */
 async function load(chat: Chat, isThreads: boolean, query: MentionQuery): Promise<Page> {
-  const [items, cursor] = await loadOne(chat, isThreads, query);
-  return items.length === 0 && cursor ? load(chat, isThreads, { ...query, cursor }) : [items, cursor];
+  let [items, cursor] = await loadOne(chat, isThreads, query);
+  for (let empty = 1; items.length === 0 && cursor && empty < EMPTY_PAGES_MAX; empty++) {
+    [items, cursor] = await loadOne(chat, isThreads, { ...query, cursor });
+  }
+  return [items, cursor];
 }
 
 async function loadOne({ quorate }: Chat, isThreads: boolean, query: MentionQuery): Promise<Page> {

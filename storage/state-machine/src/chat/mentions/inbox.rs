@@ -9,9 +9,13 @@ use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::chat::history::search;
 use crate::chat::receipts::ReadState;
-use crate::chat::threads::{self, THREADS_COUNTED_MAX, Thread};
+use crate::chat::threads::{self, Thread};
 use crate::engine::prelude::*;
 use crate::entity::Message;
+
+/// A page sorts this many of the threads that a user follows in a room. If there are more, it also searches this many of
+/// the room's threads.
+const THREADS_SORTED_MAX: usize = 2000;
 
 /// The revision and the seq of a message. They order the messages of all rooms, because a revision sends to one room.
 pub type Cursor = (Revision, Seq);
@@ -103,16 +107,16 @@ impl TypedQuery for ListFollowed {
                 true => threads::unread_replies(read, room, &joined.member)?
                     .into_keys()
                     .collect(),
-                false => threads::followed(read, room, who.id)?,
+                false => threads::followed(read, room, who.id, THREADS_SORTED_MAX)?,
             };
-            if !selection.only_unread && followed.len() >= THREADS_COUNTED_MAX {
+            if !selection.only_unread && followed.len() >= THREADS_SORTED_MAX {
                 // The user may follow more, so search the room's next threads. The last of them take up places on the
                 // page even if they are not followed. So the page ends before the threads that were not searched.
-                let (user, searched) = (who.id, THREADS_COUNTED_MAX + selection.limit as usize + 1);
+                let (user, searched) = (who.id, THREADS_SORTED_MAX + selection.limit as usize + 1);
                 let next = threads::latest(&read.within(&joined.history), room, end, searched)?;
                 for (index, (last, thread)) in next.into_iter().enumerate() {
                     let listed = read.row(at::Follow { room, user, thread })?.map(|_| thread);
-                    if listed.is_some() || index >= THREADS_COUNTED_MAX {
+                    if listed.is_some() || index >= THREADS_SORTED_MAX {
                         by_last_reply.insert(last, listed);
                     }
                 }

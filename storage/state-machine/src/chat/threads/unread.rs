@@ -12,7 +12,7 @@ use crate::engine::prelude::*;
 
 /// A member's unread replies in a room are counted in this many of the newest threads that the member follows. Older
 /// ones count only while they are among this many threads of the room with the latest replies.
-pub(crate) const THREADS_COUNTED_MAX: usize = 200;
+const THREADS_COUNTED_MAX: usize = 200;
 /// The maximum number of a member's mentions that are checked. Most are unread, but an edit can add one to a reply
 /// that the member has read.
 const MENTIONS_CHECKED_MAX: usize = 1000;
@@ -49,21 +49,23 @@ impl Progress {
     }
 }
 
-/// Returns the threads of a room that the user follows, within the limit of [`THREADS_COUNTED_MAX`].
+/// Returns the newest `limit` threads of a room that the user follows. Also returns older followed threads that are among
+/// the room's `limit` threads with the latest replies.
 pub(crate) fn followed<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     user: UserId,
+    limit: usize,
 ) -> Result<BTreeSet<Seq>, Fatal> {
     let newest = |group: KeyGroup| {
         let range = group.range(read.space);
-        read.view.scan(&range.start, &range.end, true, THREADS_COUNTED_MAX)
+        read.view.scan(&range.start, &range.end, true, limit)
     };
     let mut threads = BTreeSet::new();
     for (key, _) in newest(KeyGroup::of::<at::Follow>((room, user)))? {
         threads.insert(at::Follow::decode(&key)?.thread);
     }
-    if let Some(&oldest) = threads.first().filter(|_| threads.len() == THREADS_COUNTED_MAX) {
+    if let Some(&oldest) = threads.first().filter(|_| threads.len() == limit) {
         for (_, value) in newest(KeyGroup::of::<at::LastAnswer>(room))? {
             let LastReplyRow { thread } = LastReplyRow::from_bytes(&value)?;
             if thread < oldest && read.row(at::Follow { room, user, thread })?.is_some() {
@@ -82,7 +84,7 @@ pub(crate) fn unread_replies<V: View + ?Sized>(
 ) -> Result<BTreeMap<Seq, u64>, Fatal> {
     let user = member.user;
     let mut counts = BTreeMap::new();
-    for thread in followed(read, room, user)? {
+    for thread in followed(read, room, user, THREADS_COUNTED_MAX)? {
         // The thread may have no reply yet, or retention may have removed it.
         if let Some(row) = read.row(at::Thread { room, seq: thread })? {
             let unread = Progress::of(read, (room, thread, &row), user, member.joined_seq)?.unread;

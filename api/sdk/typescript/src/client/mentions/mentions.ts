@@ -22,12 +22,12 @@ export class MentionApi {
     this.#quorate = quorate;
   }
 
-  /** Returns one page of the messages that mention the user, newest first. */
+  /** Returns one page of the messages that mention the user, newest first. More can follow an empty page. */
   list(query: MentionQuery = {}): Promise<MentionPage> {
     return this.#quorate.get("/v1/me/mentions", { query: { ...query, unread: query.unread ? "true" : "false" } });
   }
 
-  /** Returns one page of the threads that the user follows, by their last reply. */
+  /** Returns one page of the threads that the user follows, by their last reply. More can follow an empty page. */
   threads(query: MentionQuery = {}): Promise<ResponseOf<"get", "/v1/me/threads">> {
     return this.#quorate.get("/v1/me/threads", { query: { ...query, unread: query.unread ? "true" : "false" } });
   }
