@@ -258,6 +258,7 @@ impl Export {
             .into_iter()
             .map(notifications::render_device)
             .collect();
+        let keys = self.ask(ListKeys::new(name))?;
         Ok(Object::default()
             .object("user", views::user(self.user.clone()))
             .field("email", &super::mail::render(self.ask(GetAddress)?))
@@ -265,7 +266,7 @@ impl Export {
             .field("sessions", &sessions.collect::<Value>())
             .object("factors", factors::render(&self.ask(GetFactors::default())?))
             .list("invite_links", own_links.map(|link| invite_links::render(link, now_ms)))
-            .list("keys", self.ask(ListKeys::new(name))?.iter().map(keys::render))
+            .list("keys", keys.iter().map(|key| keys::render(key, now_ms)))
             .field("blocked", &blocked.collect::<Value>())
             .field("invitations", &invitations.collect::<Value>())
             .field("groups", &groups)

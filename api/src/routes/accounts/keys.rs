@@ -62,10 +62,7 @@ async fn list(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let read = call.read(intent, ListKeys::new(call.name("user")?)).await?;
     let now_ms = call.app.replica.status().elapsed_ms;
-    let keys = read.answer.iter().map(|key| {
-        let left_ms = key.expires_ms.map(|at_ms| at_ms.saturating_sub(now_ms));
-        render(key).optional("expires_in_ms", left_ms)
-    });
+    let keys = read.answer.iter().map(|key| render(key, now_ms));
     Ok(reply::object(StatusCode::OK, Object::default().list("keys", keys)).with_position(read.position))
 }
 
@@ -75,10 +72,12 @@ async fn revoke(call: Call) -> Result<Response, Problem> {
     call.write_no_content(intent, command).await
 }
 
-pub(super) fn render(key: &BotKey) -> Object {
+pub(super) fn render(key: &BotKey, now_ms: u64) -> Object {
+    let left_ms = key.expires_ms.map(|at_ms| at_ms.saturating_sub(now_ms));
     Object::default()
         .field("key", &key.key.0)
         .field("name", &key.name)
         .field("created_at", &time::format_ms(key.created_at_ms))
         .optional("used_at", key.used_at_ms.map(time::format_ms))
+        .optional("expires_in_ms", left_ms)
 }

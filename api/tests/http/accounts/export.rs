@@ -199,3 +199,14 @@ async fn an_export_has_the_phone_but_not_the_secret_of_a_web_hook() {
         assert!(!String::from_utf8_lossy(&content).contains(&SECRET[6..]), "{name}");
     }
 }
+
+#[tokio::test]
+async fn an_export_says_when_a_key_expires() {
+    let node = Node::with_fixtures().await;
+    let key = json!({"name": "deploy", "ttl_ms": 3_600_000});
+    node.post("/v1/users/ann/keys", key).await.expect(201);
+    let files = unzip(&node.send_empty("GET", EXPORT, &[ANN]).await.expect(200).body);
+    let user: Value = serde_json::from_slice(&files["user.json"]).unwrap();
+    let left_ms = user["keys"][0]["expires_in_ms"].as_u64().unwrap();
+    assert!((1..=3_600_000).contains(&left_ms), "{user}");
+}
