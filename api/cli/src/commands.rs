@@ -125,7 +125,7 @@ pub enum ClientCommand {
     /// Let people use the cluster's rooms with Matrix clients (admins only)
     #[command(subcommand)]
     Matrix(matrix::Matrix),
-    /// Let your own web service, such as a spam filter, check messages before they are stored (admins only)
+    /// Have an external server, such as a spam filter, check messages before they are stored (admins only)
     #[command(subcommand)]
     Check(check::Check),
     /// Acquire, renew and release locks, or run a command while holding one

@@ -32,7 +32,7 @@ pub enum Invite {
         #[arg(required_unless_present = "imported")]
         addresses: Vec<String>,
         /// Invite the people from `quorate import` who have an e-mail address but cannot sign in yet, up to 4000 at a
-        /// time (admins only)
+        /// time (admins only). People who already have an open invitation from an admin are skipped
         #[arg(long)]
         imported: bool,
         #[command(flatten)]

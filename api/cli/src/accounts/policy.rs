@@ -49,8 +49,8 @@ pub enum Policy {
         /// Minimum number of characters in a new password
         #[arg(long, value_name = "N")]
         password_chars_min: Option<u32>,
-        /// Whether users must enter their current password to change it. If they have no second factor, they must then
-        /// also enter it to add another way to sign in
+        /// With true, users must enter their current password to change it. Users who have no second factor must also
+        /// enter their password to add another way to sign in
         #[arg(long, value_name = "true|false", hide_possible_values = true)]
         confirm_password: Option<bool>,
         /// Whether users who have no password and sign in through an issuer (an external identity provider) may add a

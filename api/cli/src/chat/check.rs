@@ -17,7 +17,7 @@ const EXAMPLES: &str = r#"Examples:
 
 A node posts new messages and edits to the check's URL. Messages from admins and from users with the
 role `service` are not checked. An admin who uses a Matrix client is checked like any user. The requests
-are signed like those of `quorate hook`. Your web service answers {"action": "allow"},
+are signed like those of `quorate hook`. The external server answers {"action": "allow"},
 {"action": "refuse", "reason": "…"} or {"action": "replace", "texts": ["…"]}."#;
 
 #[derive(Debug, clap::Subcommand)]

@@ -104,7 +104,7 @@ pub enum Room {
         #[arg(long, value_parser = ["all", "members", "moderators"])]
         send: Option<String>,
         /// Slow mode: the time that a user must wait between two messages, such as 30s; 0s turns it off. Owners,
-        /// moderators, admins and services do not have to wait
+        /// moderators, admins and users with the role `service` do not have to wait
         #[arg(long, value_name = "TIME", value_parser = |text: &str| duration::parse_with_unit(text, Duration::ZERO..=Duration::from_secs(86_400)))]
         slow: Option<Duration>,
         /// With true, users who join this group room from now on can read only the messages sent while they are

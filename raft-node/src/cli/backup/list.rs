@@ -24,8 +24,8 @@ pub(crate) struct List {
     #[arg(long, value_name = "ID")]
     cluster: Option<String>,
     /// Exit with 1 unless PLACE has a recent backup (see --within). If PLACE has backups from `backup schedule`, only
-    /// those count, and every cluster that has any must have a recent one. A restored cluster and the cluster that it
-    /// came from count as one
+    /// those count, and each cluster that has stored them there must have a recent one. A restored cluster and the
+    /// cluster that it came from count as one
     #[arg(long)]
     check: bool,
     /// What --check accepts as recent [default: 10m for scheduled backups, and 26h for those of `backup create`]

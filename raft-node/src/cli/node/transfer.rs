@@ -17,9 +17,9 @@ Use this before maintenance on the leader's machine, for example. The command ex
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Transfer {
-    /// Id of the node that should become the leader; it must be a voting member. When the leader chooses, it looks
-    /// first for enough free disk space, and then for a node named in `node prefer` [default: an up-to-date voter that
-    /// the leader chooses]
+    /// Id of the node that should become the leader; it must be a voting member. Without this option, the leader
+    /// chooses an up-to-date voter. It favours voters that have enough free disk space, and among those the ones named
+    /// in `node prefer`
     #[arg(long, value_name = "ID", value_parser = parse_id)]
     to: Option<u64>,
 }

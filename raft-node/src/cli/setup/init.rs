@@ -36,9 +36,10 @@ Examples:
 #[derive(Debug, clap::Args)]
 #[command(after_help = HELP)]
 pub(crate) struct Init {
-    /// Domain name at which people open the chat. It must point to this machine, unless you use --behind-proxy. The
-    /// cluster gets its certificate from an ACME server (by default Let's Encrypt), and accepts that server's terms of
-    /// service. Without --domain, browsers show a certificate warning
+    /// Domain name at which people open the chat. It must point to this machine. The cluster gets its certificate from
+    /// an ACME server (by default Let's Encrypt), and accepts that server's terms of service. With --behind-proxy, the
+    /// name points to the proxy instead, and no ACME server is used. Without --domain, browsers show a certificate
+    /// warning
     #[arg(long, value_name = "NAME", value_parser = parse_domain)]
     domain: Option<String>,
     /// The ACME server, or `off` if you bring your own certificate
