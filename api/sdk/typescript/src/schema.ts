@@ -10,7 +10,7 @@ export interface paths {
         };
         /**
          * Start a backup
-         * @description The responding node holds a copy of its current state and serves it in pieces. The node keeps the copy for at most a day, and at most ten minutes after your last request. A full disk or a restart also discards the copy. If the copy is gone, start a new backup. A node holds at most two backups at a time.
+         * @description For root. The responding node holds a copy of its current state and serves it in pieces. The node keeps the copy for at most a day, and at most ten minutes after your last request. A full disk or a restart also discards the copy. If the copy is gone, start a new backup. A node holds at most two backups at a time.
          */
         get: operations["beginBackup"];
         put?: never;
@@ -30,7 +30,7 @@ export interface paths {
         };
         /**
          * Show the progress of a backup's integrity check
-         * @description Ask the node that started the backup. Keep a backup only once its check has finished.
+         * @description Ask the node that started the backup. Do not rely on a downloaded backup until its check has finished.
          */
         get: operations["getBackupCheck"];
         put?: never;
@@ -108,7 +108,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the checks */
+        /** List the checks that messages must pass */
         get: operations["listChecks"];
         put?: never;
         post?: never;
@@ -127,8 +127,8 @@ export interface paths {
         };
         get?: never;
         /**
-         * Have a service check messages before they are stored
-         * @description For admins. Messages of admins and services are not checked. Changing a check keeps its secret.
+         * Have an external server check messages before they are stored
+         * @description For admins. Messages from admins and services are not checked, but an admin's messages from a Matrix client are. Changing a check keeps the secret that signs its requests.
          */
         put: operations["putCheck"];
         post?: never;
@@ -246,7 +246,7 @@ export interface paths {
         put?: never;
         /**
          * Erase deleted data from the disks of all nodes
-         * @description For admins and root. Runs in the background. `getDiskErasure` shows the progress.
+         * @description For admins and root. Runs in the background. `GET /v1/cluster/erase` shows the progress.
          */
         post: operations["eraseDisks"];
         delete?: never;
@@ -269,7 +269,7 @@ export interface paths {
         get: operations["getFileStore"];
         /**
          * Choose where files are kept
-         * @description For root. If you choose an S3 bucket, every running node must be able to use it. The files then move in the background, and `getFileStore` shows the progress.
+         * @description For root. If you choose an S3 bucket, every running node must be able to use it. The files then move in the background, and `GET /v1/cluster/files` shows the progress.
          */
         put: operations["setFileStore"];
         post?: never;
@@ -367,7 +367,7 @@ export interface paths {
         put?: never;
         /**
          * Choose the nodes that should lead
-         * @description Leadership goes to one of them once it is healthy. The response does not wait for that.
+         * @description Leadership moves to one of these nodes once that node is healthy. The response does not wait for the move.
          */
         post: operations["preferLeaders"];
         delete?: never;
@@ -407,7 +407,7 @@ export interface paths {
         put?: never;
         /**
          * Skip a write in the Raft log that the nodes cannot apply
-         * @description For root. The cluster usually skips a failing write by itself. It waits for this request if, for example, a client may have been told that the write succeeded.
+         * @description For root. The cluster usually skips a failing write by itself. In some cases the cluster waits for this request instead, for example if a client may have been told that the write succeeded.
          */
         post: operations["skipCommand"];
         delete?: never;
@@ -560,7 +560,7 @@ export interface paths {
         put?: never;
         /**
          * Deliver dead letters again
-         * @description Without `positions`, requeues the oldest 1,000, or as many as the group has capacity for.
+         * @description Without `positions`, requeues the oldest 1,000. Requeues fewer if the group would otherwise exceed its limit of pending changes.
          */
         post: operations["requeue"];
         delete?: never;
@@ -579,7 +579,7 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Ask for more time for deliveries
+         * Ask for more time to acknowledge deliveries
          * @description Safe to repeat. The extension also applies to this consumer's other deliveries from the same rooms.
          */
         post: operations["extendDeliveries"];
@@ -730,7 +730,7 @@ export interface paths {
         };
         /**
          * Follow an election
-         * @description Server-Sent Events. Sends the current state at once, and again after each change. Intermediate states may be skipped. While nothing changes, the stream sends an SSE comment line every 10 s.
+         * @description The response is a stream of Server-Sent Events. It sends the current state at once, and again after each change. Intermediate states may be skipped. While nothing changes, the stream sends an SSE comment line every 10 s.
          */
         get: operations["streamElection"];
         put?: never;
@@ -812,7 +812,7 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Create a link that needs no token
+         * Create a download link that needs no token
          * @description The link is valid on every node for up to 15 minutes, as long as the caller may read the file.
          */
         post: operations["linkFile"];
@@ -850,7 +850,7 @@ export interface paths {
         get: operations["getHook"];
         /**
          * Create or update a hook that posts changes to a URL
-         * @description For admins and services, and for a room's owner if `room` is set. Updating a paused hook resumes it. An update keeps the secret, unless an admin or a service takes over an ordinary user's hook.
+         * @description For admins and services, and for a room's owner if `room` is set. Updating a paused hook resumes it. An update usually keeps the hook's signing secret. The hook gets a new secret if an admin or a service updates a hook that belongs to an ordinary user.
          */
         put: operations["putHook"];
         post?: never;
@@ -907,7 +907,7 @@ export interface paths {
         };
         /**
          * List the caller's open invite links
-         * @description Newest first. Admins get everybody's.
+         * @description Newest first. Admins get the links of all users.
          */
         get: operations["listInviteLinks"];
         put?: never;
@@ -993,7 +993,7 @@ export interface paths {
         put?: never;
         /**
          * Sign up with an invite link
-         * @description Needs no sign-in, and works while sign-up is closed. Sign in afterwards.
+         * @description Needs no sign-in, and works while sign-up is closed. The request creates no session, so sign in afterwards.
          */
         post: operations["signUpWithLink"];
         delete?: never;
@@ -1011,7 +1011,7 @@ export interface paths {
         };
         /**
          * List imported people who cannot sign in
-         * @description For admins and root. Returns up to 4000 people, and leaves out those with an admin's open invitation.
+         * @description For admins and root. Returns up to 4000 people who can be invited by e-mail. Leaves out those who already have an open invitation from an admin.
          */
         get: operations["listWaitingPeople"];
         put?: never;
@@ -1107,7 +1107,7 @@ export interface paths {
         };
         /**
          * Follow a lock
-         * @description Server-Sent Events. Sends the current state at once, and again after each change. Intermediate states may be skipped. While nothing changes, the stream sends an SSE comment line every 10 s.
+         * @description The response is a stream of Server-Sent Events. It sends the current state at once, and again after each change. Intermediate states may be skipped. While nothing changes, the stream sends an SSE comment line every 10 s.
          */
         get: operations["streamLock"];
         put?: never;
@@ -1239,7 +1239,7 @@ export interface paths {
         put?: never;
         /**
          * Enable the API for Matrix clients
-         * @description For admins and root. This cannot be undone. The existing rooms are prepared in the background, and `getMatrix` shows the progress.
+         * @description For admins and root. This cannot be undone. The existing rooms are prepared in the background, and `GET /v1/matrix` shows the progress.
          */
         post: operations["enableMatrix"];
         delete?: never;
@@ -1412,7 +1412,7 @@ export interface paths {
         get: operations["getData"];
         /**
          * Store a private value
-         * @description Any JSON except null, up to 64 KiB. Each user can store 100 values and 1 MiB in total. Admins see the values only in an export of the user.
+         * @description The value can be any JSON except null, up to 64 KiB. Each user can store 100 values and 1 MiB in total. Admins see the values only in an export of the user.
          */
         put: operations["putData"];
         post?: never;
@@ -1468,10 +1468,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Show the caller's address */
+        /** Show the caller's e-mail address */
         get: operations["getOwnEmail"];
         /**
-         * Mail a link that confirms an address
+         * Mail a confirmation link to the caller's new e-mail address
          * @description The present address stays until the new one is confirmed.
          */
         put: operations["changeEmail"];
@@ -1491,7 +1491,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Confirm the caller's address */
+        /** Confirm the caller's e-mail address */
         post: operations["confirmEmail"];
         delete?: never;
         options?: never;
@@ -1524,7 +1524,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the caller's invitations */
+        /** List the room invitations that the caller has received */
         get: operations["listInvitations"];
         put?: never;
         post?: never;
@@ -1753,7 +1753,7 @@ export interface paths {
         };
         /**
          * List the threads that the caller follows
-         * @description Sorted by the latest reply, newest first. Continue while there is a `next_cursor`, even if a page is not full. `unread=true` lists the threads that count in `thread_unread`.
+         * @description Sorted by the latest reply, newest first. Continue while there is a `next_cursor`, even if a page is not full. With `unread=true`, lists only the threads that have unread replies.
          */
         get: operations["listFollowedThreads"];
         put?: never;
@@ -1890,7 +1890,7 @@ export interface paths {
         get: operations["getPresence"];
         /**
          * Set the caller's presence
-         * @description A user with an open feed is online automatically. The state set here expires after the user's last feed closes.
+         * @description A user with an open feed is online automatically. The state that you set lasts while the user has an open feed, and up to a minute longer.
          */
         put: operations["putPresence"];
         post?: never;
@@ -1951,7 +1951,7 @@ export interface paths {
         get?: never;
         /**
          * Store the push credentials of a mobile app
-         * @description For admins. Give `firebase` or `apple`. The key cannot be read back.
+         * @description For admins. Give `firebase` or `apple`. The private key in these credentials cannot be read back.
          */
         put: operations["putPushApp"];
         post?: never;
@@ -2148,7 +2148,7 @@ export interface paths {
         get?: never;
         /**
          * Archive a room
-         * @description For its owners and for admins. Nobody can write in an archived room. A direct room cannot be archived.
+         * @description For its owners and for admins. Nobody can send, edit, react or pin in an archived room. People can still read, join, leave and redact. A direct room cannot be archived.
          */
         put: operations["archiveRoom"];
         post?: never;
@@ -2186,7 +2186,7 @@ export interface paths {
         get?: never;
         /**
          * Ban a user from a room
-         * @description Owners and moderators may ban non-members and ordinary members, except in a direct room. In a room that a Matrix client created, power levels decide. A banned user can neither read nor write in the room, even if it is public. A ban does not stop an admin.
+         * @description Owners and moderators may ban non-members and ordinary members, except in a direct room. In a room that a Matrix client created, Matrix's power levels decide who may ban. A banned user can neither read nor write in the room, even if it is public. A ban does not stop an admin.
          */
         put: operations["ban"];
         post?: never;
@@ -2208,7 +2208,7 @@ export interface paths {
         put?: never;
         /**
          * Start a call
-         * @description Joins the room's call if one is running. Safe to repeat with the same `peer`.
+         * @description If a call is already running in the room, you join that call instead. Safe to repeat with the same `peer`.
          */
         post: operations["startCall"];
         delete?: never;
@@ -2245,7 +2245,7 @@ export interface paths {
         put?: never;
         /**
          * Decline a call
-         * @description Stops the ringing on all of the caller's devices. Safe to repeat.
+         * @description Stops the ringing on all of your devices. Safe to repeat.
          */
         post: operations["declineCall"];
         delete?: never;
@@ -2326,7 +2326,7 @@ export interface paths {
         put?: never;
         /**
          * Create a secret URL that posts to the room
-         * @description For owners, admins and services. The URL is shown once. Reusing a name replaces that hook.
+         * @description For owners, admins and services. The URL is shown once. If the room already has an incoming hook with this name, the new hook replaces it.
          */
         post: operations["createIncoming"];
         delete?: never;
@@ -2417,13 +2417,13 @@ export interface paths {
         get?: never;
         /**
          * Add a member, or change a member's role
-         * @description If `role` is omitted, a member keeps their role. A new one gets `member`, or the role of their power level in a room that a Matrix client created. The user is only invited (202) if the policy or such a room requires it. An invitation ignores `role`: set it after the user has joined.
+         * @description If `role` is omitted, an existing member keeps their role, and a new member gets the role `member`. In a room that a Matrix client created, the new member's Matrix power level decides the role instead. If the policy does not give the caller the right `add_members`, another user is invited (202) rather than added. The same happens in a room that a Matrix client created, unless the caller is an admin. An invitation ignores `role`, so set the role after the user has joined.
          */
         put: operations["putMember"];
         post?: never;
         /**
          * Remove a member, or leave
-         * @description Leaving a direct room only hides it from the caller until its next message arrives.
+         * @description A caller who leaves a direct room stays a member. The room is only hidden from the caller until its next message arrives.
          */
         delete: operations["removeMember"];
         options?: never;
@@ -2438,7 +2438,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Find the room members that the names after an @ refer to */
+        /** Find out which members of a room an @name would mention */
         get: operations["lookUpMentions"];
         put?: never;
         post?: never;
@@ -2505,7 +2505,7 @@ export interface paths {
         post?: never;
         /**
          * Redact a message
-         * @description Removes the message's content and earlier texts, but keeps its sequence number. Allowed for the sender, the room's owners and moderators, root and admins. In a direct room, members can redact only their own messages. In a room that a Matrix client created, power levels decide.
+         * @description Removes the message's content and earlier texts, but keeps its sequence number. Allowed for the sender, the room's owners and moderators, root and admins. In a direct room, members can redact only their own messages. In a room that a Matrix client created, Matrix's power levels decide who may redact.
          */
         delete: operations["redactMessage"];
         options?: never;
@@ -2528,7 +2528,7 @@ export interface paths {
         put?: never;
         /**
          * Append to a streaming message
-         * @description For the sender. Safe to repeat. Use `received` from the response as the next `offset`, and finish the message with `editMessage`.
+         * @description For the sender. Safe to repeat. Use `received` from the response as the next `offset`, and finish the message with `PATCH /v1/rooms/{room}/messages/{seq}`.
          */
         post: operations["append"];
         delete?: never;
@@ -2567,7 +2567,7 @@ export interface paths {
         };
         /**
          * Read the previews of a message's links
-         * @description A message has a preview only if its attribute `link_preview` is a number.
+         * @description When a preview is ready, the node sets the message's attribute `link_preview` to a number. A message without this number has no preview.
          */
         get: operations["listLinkPreviews"];
         put?: never;
@@ -2615,7 +2615,7 @@ export interface paths {
         post?: never;
         /**
          * Remove a reaction
-         * @description Removes the caller's reaction. Owners and moderators may remove another user's reaction, except in a direct room. In a room that a Matrix client created, power levels decide.
+         * @description By default, removes the caller's own reaction. Owners and moderators may remove another user's reaction, except in a direct room. In a room that a Matrix client created, Matrix's power levels decide who may do so.
          */
         delete: operations["unreact"];
         options?: never;
@@ -2704,7 +2704,7 @@ export interface paths {
         get?: never;
         /**
          * Set the caller's notification level for a room
-         * @description `nothing` mutes the room. The other levels unmute the room, and need cluster version 6.
+         * @description The level `nothing` mutes the room. The other levels unmute the room, and need cluster version 6.
          */
         put: operations["putRoomLevel"];
         post?: never;
@@ -2723,7 +2723,7 @@ export interface paths {
         };
         /**
          * Read the pinned messages of a room
-         * @description At most 100, the oldest message first.
+         * @description Returns at most 100 messages, oldest first.
          */
         get: operations["listPins"];
         put?: never;
@@ -2745,7 +2745,7 @@ export interface paths {
         get: operations["listReceipts"];
         /**
          * Set how far the caller has read a room
-         * @description `read` and `delivered` are message numbers, and never decrease. Sending an ordinary message outside a thread also advances both. The response may take up to a second, because the receipts of several users are written together.
+         * @description `read` and `delivered` are message numbers, and never decrease. Sending a message also advances both, unless it is imported, a `system` message or a reply in a thread. The response may take up to a second, because the receipts of several users are written together.
          */
         put: operations["putReceipt"];
         post?: never;
@@ -2767,7 +2767,7 @@ export interface paths {
         put?: never;
         /**
          * Redact all messages of one sender in a room
-         * @description Also removes that user's reactions. Runs in the background and survives a failover. `listRedactions` shows the progress.
+         * @description Also removes that user's reactions. Runs in the background and survives a failover. `GET` on the same path shows the progress.
          */
         post: operations["redactAllOf"];
         delete?: never;
@@ -2785,7 +2785,7 @@ export interface paths {
         };
         /**
          * List a room's reports
-         * @description For the room's owners and moderators, and for admins. The list does not say who made a report. Only admins see reports about their own messages.
+         * @description For the room's owners and moderators, and for admins. The list does not say who made a report. Owners and moderators do not see reports about their own messages, unless they are admins.
          */
         get: operations["listRoomReports"];
         put?: never;
@@ -2862,7 +2862,7 @@ export interface paths {
         };
         /**
          * Follow a room
-         * @description Server-Sent Events. With `after`, the stream starts with the messages after that seq. With `Last-Event-ID`, it resumes after that event, on any node. With neither, it delivers only new events. With `after` or `Last-Event-ID`, the stream also opens while the cluster has no leader, unless the policy has `require_leader`.
+         * @description The response is a stream of Server-Sent Events. With `after`, the stream starts with the messages after that seq. With `Last-Event-ID`, it resumes after that event, on any node. With neither, it delivers only new events. With `after` or `Last-Event-ID`, the stream also opens while the cluster has no leader, unless the policy has `require_leader`.
          */
         get: operations["streamRoom"];
         put?: never;
@@ -2902,7 +2902,7 @@ export interface paths {
         };
         /**
          * Read a thread
-         * @description Returns the message with this seq and its replies, oldest first, or 404 if it has none.
+         * @description Returns the message with this seq and its replies, oldest first. Returns 404 if the message has no replies.
          */
         get: operations["getThread"];
         put?: never;
@@ -2923,13 +2923,13 @@ export interface paths {
         get?: never;
         /**
          * Follow a thread
-         * @description Its replies then count in `thread_unread`, and notify the caller unless notifications are off. You can follow a message that has no replies yet.
+         * @description New replies then count as unread for the caller (`thread_unread` in `GET /v1/overview`). They also notify the caller, unless notifications are off. You can follow a message that has no replies yet.
          */
         put: operations["followThread"];
         post?: never;
         /**
          * Stop following a thread
-         * @description The caller follows it again by replying or by being mentioned.
+         * @description The caller follows the thread again after replying in it or being mentioned in it.
          */
         delete: operations["unfollowThread"];
         options?: never;
@@ -2967,7 +2967,7 @@ export interface paths {
         get?: never;
         /**
          * Tell the room that the caller is typing
-         * @description Expires after 6 s, so repeat it every 3 s. Ignored in rooms with more than 1000 members.
+         * @description The notice expires after 6 s, so repeat the request every 3 s. The request is ignored in rooms with more than 1000 members.
          */
         put: operations["putTyping"];
         post?: never;
@@ -2987,7 +2987,7 @@ export interface paths {
         get?: never;
         /**
          * Mark a room as unread
-         * @description Sets `marked_unread` for this room in the caller's overview. Read receipts and unread counts do not change.
+         * @description Sets `marked_unread` for this room in the caller's `GET /v1/overview`. Read receipts and unread counts do not change.
          */
         put: operations["markUnread"];
         post?: never;
@@ -3025,7 +3025,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the services */
+        /** List the services in the service registry */
         get: operations["listServices"];
         put?: never;
         post?: never;
@@ -3044,7 +3044,7 @@ export interface paths {
         };
         /**
          * Find the instances of a service
-         * @description An unknown service returns an empty list. A request that waits for a change is not woken by a mere heartbeat.
+         * @description For an unknown service, the list is empty. If the request waits for a change, a heartbeat that changes nothing does not end the wait.
          */
         get: operations["getService"];
         put?: never;
@@ -3065,7 +3065,7 @@ export interface paths {
         get?: never;
         /**
          * Register an instance, or send its heartbeat
-         * @description For admins and services. Repeat the request every third of `ttl_ms`.
+         * @description For admins, and for users with the role `service`. Repeat the request every third of `ttl_ms`.
          */
         put: operations["putInstance"];
         post?: never;
@@ -3355,7 +3355,7 @@ export interface paths {
         };
         /**
          * Count the caller's unread messages
-         * @description The total over all rooms, for example for the badge on an app icon.
+         * @description Returns the total over all rooms, for example for the badge on an app icon.
          */
         get: operations["getUnread"];
         put?: never;
@@ -3515,7 +3515,7 @@ export interface paths {
         put?: never;
         /**
          * Link an external identity to a user
-         * @description Users prove the identity with a JWT. Admins and root may give the issuer and subject instead. You may have to prove your identity first, with `POST /v1/me/confirmation`.
+         * @description A user sends a JWT to show that the external identity is theirs. Admins and root may give the issuer and subject instead. You may have to prove your identity first, with `POST /v1/me/confirmation`.
          */
         post: operations["addIdentity"];
         /**
@@ -3556,13 +3556,13 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * List a user's keys
+         * List a user's API keys
          * @description For the user, admins and root. Oldest first. Tokens are not included.
          */
         get: operations["listKeys"];
         put?: never;
         /**
-         * Create a key for a program
+         * Create an API key for a program
          * @description For the user, admins and root. You may have to prove your identity first, with `POST /v1/me/confirmation`. The key is a bearer token that acts as the user, and is shown only once.
          */
         post: operations["createKey"];
@@ -3583,7 +3583,7 @@ export interface paths {
         put?: never;
         post?: never;
         /**
-         * Revoke a key
+         * Revoke an API key
          * @description Its token is refused from then on, and its open streams end.
          */
         delete: operations["revokeKey"];
@@ -3602,7 +3602,7 @@ export interface paths {
         get?: never;
         /**
          * Set a new password with a reset token
-         * @description Needs no sign-in. Ends all sessions of the user.
+         * @description Needs no sign-in. Ends all sessions of the user, and revokes the user's API keys.
          */
         put: operations["setPassword"];
         post?: never;
@@ -3682,7 +3682,7 @@ export interface paths {
         };
         /**
          * Send many messages, and follow the feed, over one WebSocket
-         * @description RFC 6455 over HTTP/1.1. Each request and response is a JSON object in a text frame. Many requests may be in flight. Responses arrive in any order and carry the `id` that the client chose. The rules and errors are the same as over HTTP. A browser page authenticates by offering the subprotocols `quorate.v1` and `bearer.TOKEN`.
+         * @description The socket uses RFC 6455 over HTTP/1.1. Each request and response is a JSON object in a text frame. Many requests may be in flight. Responses arrive in any order and carry the `id` that the client chose. The rules and errors are the same as over HTTP. A browser page authenticates by offering the subprotocols `quorate.v1` and `bearer.TOKEN`.
          */
         get: operations["openSocket"];
         put?: never;
@@ -3725,7 +3725,10 @@ export interface components {
              *     are none.
              */
             edit_mentions?: number;
-            /** @description The number of unread messages that mention the caller, including those in muted rooms. */
+            /**
+             * @description The number of unread messages that mention the caller, including those in muted rooms. Each room adds at most
+             *     100.
+             */
             mentions: number;
             /** @description The number of rooms with unread messages, excluding muted rooms. */
             rooms: number;
@@ -3750,7 +3753,10 @@ export interface components {
         /** @description Any JSON value whose numbers are between -2^53 and 2^53. */
         AnyValue: unknown;
         AppService: {
-            /** @description Whether the service gets no events, because the cluster was restored. Registering it again resumes it. */
+            /**
+             * @description True if events to the service are paused because the cluster was restored. Register the service again to resume
+             *     them.
+             */
             paused: boolean;
             sender_localpart: string;
             service: components["schemas"]["Name"];
@@ -3783,7 +3789,7 @@ export interface components {
             key: string;
             /** @example ABC123DEFG */
             key_id: string;
-            /** @description Whether to use Apple's sandbox, as builds from Xcode need. */
+            /** @description Whether to use Apple's sandbox. Apps that are run from Xcode need it. */
             sandbox?: boolean;
             /** @example DEF123GHIJ */
             team_id: string;
@@ -3809,9 +3815,15 @@ export interface components {
             [key: string]: components["schemas"]["AnyValue"];
         };
         AuthRule: {
-            /** @description Whether a node without `--auth on` refuses to serve. */
+            /**
+             * @description Whether a node without `--auth on` refuses to serve clients. In a restored or recovered cluster, a node that
+             *     listens on loopback is exempt until all nodes have run with `--auth on`.
+             */
             required: boolean;
-            /** @description Whether an admin has allowed nodes without `--auth on`. It becomes false once such a node is seen. */
+            /**
+             * @description Whether an admin has allowed nodes to serve without `--auth on`. Once the leader sees such a node, this field
+             *     becomes false. `required` then stays false until all nodes run with `--auth on` again.
+             */
             waived: boolean;
         };
         /**
@@ -3827,7 +3839,7 @@ export interface components {
             /** @description The backup's id, used to request its pieces. */
             backup: string;
             bytes: number;
-            /** @description Absent if the node is older than version 0.2.0, and checks nothing. */
+            /** @description Absent if the node is older than version 0.2.0, because such a node does not check backups. */
             check?: components["schemas"]["BackupCheck"];
             cluster_id: string;
             files: components["schemas"]["BackupFile"][];
@@ -3845,9 +3857,9 @@ export interface components {
         };
         /** @description The progress of a backup's integrity check. The node discards a backup that fails the check. */
         BackupCheck: {
-            /** @description Whether a majority of the voters has confirmed the state. */
+            /** @description Whether a majority of the voting nodes has confirmed that they have the same data as the backup. */
             compared: boolean;
-            /** @description Whether the check is over. The backup's tables are then known to be intact. */
+            /** @description Whether the check is over. If so, the backup's database files are intact. */
             finished: boolean;
         };
         BackupFile: {
@@ -3858,7 +3870,11 @@ export interface components {
             /** @description The cause, in English. */
             detail: string;
             node: number;
-            /** @description `place`, `log`, `files`, `base`, `proof` or `removal`. */
+            /**
+             * @description The step that fails: `place` (reaching the directory or bucket), `log` (copying the log), `files` (copying
+             *     uploaded files), `base` (copying the whole state), `proof` (a trial restore) or `removal` (deleting old
+             *     backups).
+             */
             step: string;
         };
         /** @description The schedule of backups, and their progress. */
@@ -3957,7 +3973,7 @@ export interface components {
             /** @description How much longer the call rings for the user who made this request, or 0. */
             ring_ms: number;
             room: components["schemas"]["Name"];
-            /** @description The call's message. */
+            /** @description The seq of the message that represents the call in the room. */
             seq: components["schemas"]["MessageSeq"];
             video: boolean;
         };
@@ -4056,8 +4072,9 @@ export interface components {
             build_version?: string;
             client_url: string;
             /**
-             * @description The node's data at its last comparison with the others: `same`, `differs` or `not_checked`. It is `quarantined`
-             *     while the node waits for new data. Absent if the node is unreachable or older than version 0.2.0.
+             * @description The result of the last comparison of the node's data with that of the other nodes: `same`, `differs` or
+             *     `not_checked`. It is `quarantined` while the node waits for new data. Absent if the node is unreachable or older
+             *     than version 0.2.0.
              */
             data?: string;
             id: number;
@@ -4158,7 +4175,10 @@ export interface components {
             /** @enum {string} */
             kind: "room" | "user";
             name: components["schemas"]["Name"];
-            /** @description The name under which the room comes back, if `strict_deletion` renames it because its creator is erased. */
+            /**
+             * @description The name that the room gets if the deletion is undone. Present only if the policy's `strict_deletion` replaces a
+             *     name that an erased user chose.
+             */
             new_name?: string;
             /** @description The room's title, or the user's display name. */
             title?: string;
@@ -4333,7 +4353,10 @@ export interface components {
             password: boolean;
             /** @description The number of unused recovery codes. */
             recovery_codes: number;
-            /** @description Whether the user is an admin whose password alone gives no admin rights. */
+            /**
+             * @description True if the user is an admin and the policy's `admin_second_factor` is on. A password alone then gives no admin
+             *     rights.
+             */
             required: boolean;
             /** @description Whether the user has an authenticator app. */
             totp: boolean;
@@ -4404,7 +4427,10 @@ export interface components {
             height?: number;
             id: components["schemas"]["FileId"];
             name?: string;
-            /** @description True in a message whose file was deleted. Only `id` then has a meaning. */
+            /**
+             * @description True if the file was attached to a message and has since been deleted. In that case, ignore the other fields
+             *     except `id`.
+             */
             removed?: boolean;
             /** @description The media type, which the node detects from the first bytes and, for office documents, the name. */
             type: string;
@@ -4423,7 +4449,7 @@ export interface components {
             url: string;
         };
         FileStore: {
-            /** @description How far the move is, what holds it up, or which files are elsewhere. */
+            /** @description A text that describes the progress of the move, what delays it, or which files are not in `store`. */
             detail?: string;
             /** @description Whether existing files are still being moved to `store`. */
             moving: boolean;
@@ -4479,7 +4505,7 @@ export interface components {
         FrameKey: string;
         /**
          * Format: quorate-time
-         * @description A time in RFC 3339 format, with any offset, not before 1970.
+         * @description A time in RFC 3339 format, with any offset, not before 1970. The seconds may have up to 9 decimal places.
          * @example 2026-01-31T12:00:00Z
          */
         GivenTime: string;
@@ -4487,7 +4513,7 @@ export interface components {
         Group: {
             acked: number;
             attempts_max: components["schemas"]["AttemptsMax"];
-            /** @description How far the reader is behind: the number of store revisions after `position`. */
+            /** @description How far processing is behind: the number of store revisions after `position`. */
             behind: number;
             /** @description The number of stored dead letters (changes whose delivery failed too often). */
             dead: number;
@@ -4550,7 +4576,7 @@ export interface components {
         /** @description An outgoing hook, with its settings and its progress. */
         Hook: {
             acked: number;
-            /** @description How far the reader is behind: the number of store revisions after `position`. */
+            /** @description How far processing is behind: the number of store revisions after `position`. */
             behind: number;
             /** @description The number of stored dead letters (changes whose delivery failed too often). */
             dead: number;
@@ -4609,7 +4635,7 @@ export interface components {
         /** @description A hook and its signing secret, as returned by `PUT`. */
         HookWithSecret: {
             acked: number;
-            /** @description How far the reader is behind: the number of store revisions after `position`. */
+            /** @description How far processing is behind: the number of store revisions after `position`. */
             behind: number;
             /** @description The number of stored dead letters (changes whose delivery failed too often). */
             dead: number;
@@ -4747,7 +4773,10 @@ export interface components {
         InvitePolicy: {
             /** @description Whether everybody but guests may invite. */
             all_users: boolean;
-            /** @description The rooms that new people join. Bots, services, guests and imported people do not. */
+            /**
+             * @description The rooms that new users join automatically. Bots, services, guests and users who were imported with an e-mail
+             *     address do not join them.
+             */
             default_rooms: string[];
             /** @description The users who may invite even without `all_users`. */
             inviters: string[];
@@ -4759,8 +4788,8 @@ export interface components {
             /** @description The e-mail address to which the link was sent. */
             email?: string;
             /**
-             * @description Whether the invited address already has an account that prevents a sign-up. A signed-in user can still accept
-             *     the link.
+             * @description Whether the invited e-mail address already belongs to an account, so that the link cannot be used to sign up. A
+             *     signed-in user can still accept the link.
              */
             has_account: boolean;
             password_chars_min: number;
@@ -5046,13 +5075,19 @@ export interface components {
         };
         /** @description The members of a room that the requested names refer to. */
         MentionLookup: {
-            /** @description The members of the groups who are not in the room. Empty unless the caller may list all users. */
+            /**
+             * @description The users who belong to a requested user group but are not members of the room. Empty unless the caller may list
+             *     all users.
+             */
             absent: string[];
             /** @description Whether users are notified when an edit adds a mention of them. That needs cluster version 6. */
             edits_notify: boolean;
-            /** @description Up to 500 members, for the message's attribute `mention_ids`. Empty if the caller cannot use it. */
+            /**
+             * @description The user ids of up to 500 members, to copy into the message's attribute `mention_ids`. Empty unless the caller
+             *     may list all users and the cluster version is at least 6.
+             */
             mention_ids: number[];
-            /** @description Up to 50 members, for the `mentions` of a message. */
+            /** @description The names of up to 50 members, to copy into the `mentions` of a message. */
             mentions: string[];
             /** @description The number of matching members who fit into neither `mentions` nor `mention_ids`. */
             omitted: number;
@@ -5070,8 +5105,8 @@ export interface components {
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
             /**
-             * @description A running total: how many of the room's messages, up to and including this one, are of the kind that can count
-             *     as unread. Absent if 0.
+             * @description A running total of the room's messages that can count as unread, up to and including this one. The total leaves
+             *     out imported messages, `system` messages and replies in threads. Absent if 0.
              */
             count?: number;
             edited_at?: components["schemas"]["Time"];
@@ -5105,14 +5140,17 @@ export interface components {
          *     }
          */
         MessageEdit: {
-            /** @description Attributes to merge into those of the message. Null removes one of them, or all. */
+            /**
+             * @description Attributes to merge into those of the message. An attribute set to null is removed. `"attributes": null` removes
+             *     all of them.
+             */
             attributes?: components["schemas"]["Attributes"] | null;
             /** @description The ids of all files that the message is to have. */
             files?: components["schemas"]["FileId"][];
             /** @description An empty list removes the mentions. */
             mentions?: components["schemas"]["Mentions"];
             /**
-             * @description `false` finishes a streaming message, and needs its final `text`.
+             * @description `false` finishes a streaming message. The edit must then include the final `text`.
              * @enum {boolean}
              */
             streaming?: false;
@@ -5225,13 +5263,19 @@ export interface components {
             url?: components["schemas"]["HookUrl"];
         };
         NewAuthRule: {
-            /** @description With `true`, nodes may serve without accounts. With `false`, accounts are required once all nodes have them on. */
+            /**
+             * @description With `true`, nodes may serve clients without `--auth on`. With `false`, that setting becomes required as soon as
+             *     all nodes run with it.
+             */
             waived: boolean;
         };
         NewBackupSchedule: {
             /** @description The time between two bases, which are copies of the whole state. */
             every_ms: number;
-            /** @description How long a base and the log after it are kept. It is at least twice `every_ms`, and at most 3660 days. */
+            /**
+             * @description How long a base and the log after it are kept: at least twice `every_ms`, and at most 3660 days. The last base
+             *     that passed a trial restore, and all later ones, are kept even if they are older.
+             */
             keep_ms: number;
             /**
              * Format: quorate-backup-place
@@ -5390,7 +5434,7 @@ export interface components {
             replaces?: components["schemas"]["NodeId"];
         };
         NewPasskey: {
-            /** @description What `toJSON()` of the browser's new credential returns. */
+            /** @description The result of calling `toJSON()` on the credential that the browser has created. */
             credential: {
                 [key: string]: unknown;
             };
@@ -5462,7 +5506,10 @@ export interface components {
         NewSignal: {
             /** @description Any JSON of up to 16 KiB. */
             data?: components["schemas"]["AnyValue"];
-            /** @description The only member who gets the signal. If absent, it is for all members. Required above 1000 members. */
+            /**
+             * @description The only member who gets the signal. If absent, the signal is for all members. Required in a room with more than
+             *     1000 members.
+             */
             to?: components["schemas"]["Name"];
             /** @description A name that the app chooses. */
             type: components["schemas"]["Kind"];
@@ -5514,7 +5561,7 @@ export interface components {
         NodeErasure: {
             /** @description What the node is doing, or what is wrong. Absent if it is done. */
             detail?: string;
-            /** @description The latest request that the node has carried out. Absent if the node is unreachable. */
+            /** @description The revision of the latest erasure request that the node has carried out. Absent if the node is unreachable. */
             finished?: number;
             id: number;
             /** @description `done`, `working`, `blocked` or `unreachable`. */
@@ -5539,8 +5586,8 @@ export interface components {
         /** @description An empty JSON object. */
         Nothing: Record<string, never>;
         /**
-         * @description The messages that trigger a notification. `mentions` also includes direct rooms, followed threads and calls that
-         *     ring.
+         * @description The messages that trigger a notification. The level `mentions` covers mentions, messages in direct rooms, replies in
+         *     followed threads, and calls that ring.
          * @enum {string}
          */
         NotificationLevel: "all" | "mentions" | "nothing";
@@ -5597,7 +5644,7 @@ export interface components {
             };
         };
         PasskeySession: {
-            /** @description What `toJSON()` of the browser's credential returns. */
+            /** @description The result of calling `toJSON()` on the credential that the browser has returned. */
             credential: {
                 [key: string]: unknown;
             };
@@ -5671,22 +5718,31 @@ export interface components {
         PingType: "ping";
         /** @description What users and guests may do. These rights do not limit admins and services. */
         Policy: {
-            /** @description Whether an admin's session has only a user's rights if it began with a password alone. */
+            /**
+             * @description Whether an admin who signs in with only a password has just a user's rights, until the admin uses or adds a
+             *     second factor in that session.
+             */
             admin_second_factor: boolean;
             /** @description Whether users must enter their password again before they change it or add another way to sign in. */
             confirm_password: boolean;
-            /** @description The issuers whose tokens create guests. */
+            /** @description The issuers whose new users become guests. */
             guest_issuers: components["schemas"]["Issuer"][];
             guests: components["schemas"]["Rights"];
-            /** @description Whether a user who signs in through an issuer may add a password, a second factor or a key. */
+            /**
+             * @description Whether a user who signs in through an issuer (another sign-in system) may add a first password, a second factor
+             *     or an API key. A guest who signs in only through an issuer may not, even if this is true.
+             */
             issuer_passwords: boolean;
-            /** @description The number of characters in the shortest new password. */
+            /** @description The minimum length of a new password, in characters. */
             password_chars_min: number;
-            /** @description The preset that has these rights and rules for passwords, if there is one. */
+            /**
+             * @description The preset that matches this policy in `users`, `guests`, `password_chars_min`, `confirm_password` and
+             *     `issuer_passwords`. Absent if no preset matches.
+             */
             preset?: components["schemas"]["Preset"];
             /** @description Whether a node that has had no leader for 8 s refuses the reads of users, and ends its streams. */
             require_leader?: boolean;
-            /** @description 0 if no policy was ever chosen. */
+            /** @description The revision of the policy, or 0 if no policy was ever set. */
             rev: components["schemas"]["Rev"];
             /**
              * @description Whether less is kept of deleted data. For example, a redacted message loses a custom `kind`, and its `client_id`
@@ -5694,7 +5750,7 @@ export interface components {
              */
             strict_deletion?: boolean;
             /**
-             * @description Whether stricter rules for ending access apply. For example, when an admin is dismissed, the passwords,
+             * @description Whether stricter rules for ending access apply. For example, when an admin is demoted or deleted, the passwords,
              *     identities and roles that this admin set for others are removed. See docs/api/policy.md.
              */
             strict_grants?: boolean;
@@ -5705,11 +5761,14 @@ export interface components {
             admin_second_factor?: boolean;
             confirm_password?: boolean;
             guest_issuers?: components["schemas"]["Issuer"][];
-            /** @description Their `rooms_per_day` can only be 0, because guests own no rooms. */
+            /** @description Changes to the rights of guests. `rooms_per_day` can only be 0, because guests own no rooms. */
             guests?: components["schemas"]["RightsPatch"];
             issuer_passwords?: boolean;
             password_chars_min?: number;
-            /** @description Replaces the rights and the rules for passwords. The other fields of the patch are applied after it. */
+            /**
+             * @description Resets the rights of users and guests, and the rules for passwords, to the values of this preset. The other
+             *     fields of the patch are applied afterwards.
+             */
             preset?: components["schemas"]["Preset"];
             require_leader?: boolean;
             strict_deletion?: boolean;
@@ -5762,8 +5821,12 @@ export interface components {
         /** @description The body of an error response (RFC 9457). */
         Problem: {
             /**
-             * @description Tells apart errors with the same code. It is `quota`, `slow_mode`, `suspended`, `read_only`, `check`,
-             *     `second_factor`, `confirmation`, `guesses`, `call_ended`, `call_full` or `not_in_call`.
+             * @description Tells apart errors with the same `code`. `quota`: a quota is used up. `slow_mode`: the room's slow mode forbids
+             *     the send. `suspended`: the user is suspended. `read_only`: the room is archived, or read-only for the caller.
+             *     `check`: an external check refused the message or could not be reached. `second_factor`: a second factor is
+             *     needed besides the password. `confirmation`: prove your identity with `POST /v1/me/confirmation` first.
+             *     `guesses`: too many wrong codes were tried. `call_ended`: the call is over. `call_full`: the call has no place
+             *     for another participant. `not_in_call`: this `peer` is not in the call.
              */
             cause?: string;
             /** @enum {string} */
@@ -5787,14 +5850,14 @@ export interface components {
         };
         /** @description The push settings of a mobile app, without its private key. */
         PushApp: {
-            /** @description The service account, or Apple's team. */
+            /** @description The service account for Firebase, or the team ID for Apple. */
             account: string;
             app: components["schemas"]["Name"];
             hide_text: boolean;
             key_id: string;
             /** @description `firebase` or `apple`. */
             service: string;
-            /** @description The project at Firebase, or the bundle ID. */
+            /** @description The project for Firebase, or the app's bundle ID for Apple. */
             topic: string;
             url: string;
         };
@@ -5809,7 +5872,10 @@ export interface components {
             /** @description Whether this web hook is paused when another user registers its URL. */
             exclusive?: boolean;
             kind: components["schemas"]["DeviceKind"];
-            /** @description Whether another user has taken the address. The device is not notified until it is registered again. */
+            /**
+             * @description Whether another user has since registered the same URL or phone. If so, this device is not notified until it is
+             *     registered again.
+             */
             paused?: boolean;
             /** @description Set if the device is a phone. Its `kind` is then `web_hook`, and its `url` is `phone:APP:TOKEN`. */
             phone?: components["schemas"]["Phone"];
@@ -5833,9 +5899,8 @@ export interface components {
              */
             at_least_once?: boolean;
             /**
-             * @description Whether `url` belongs to one user at a time, as a phone's does. The policy's `strict_grants` turns it on. The
-             *     device is then paused when another user registers the same URL. Devices with `web_push` or `phone` are always
-             *     exclusive.
+             * @description Whether this device is paused when another user registers the same `url`. The policy's `strict_grants` turns
+             *     this on for every device. Devices with `web_push` or `phone` are always exclusive.
              */
             exclusive?: boolean;
             phone?: components["schemas"]["Phone"];
@@ -5964,15 +6029,15 @@ export interface components {
         /** @description The caller's unread counts have changed, for example after reading on another device. */
         ReadEvent: {
             /**
-             * @description The number of messages that were edited to mention the caller after the caller had read them. A read receipt
-             *     clears it.
+             * @description The number of messages that were edited to mention the caller after the caller had read them. The caller's next
+             *     read receipt resets this count.
              */
             edit_mentions?: number;
             /** @description The seq up to which `unread` and `mentions` are counted. */
             last_seq: components["schemas"]["Seq"];
             /** @description The caller's notification level for this room, if one is set. `muted` overrides it. */
             level?: components["schemas"]["NotificationLevel"];
-            /** @description The message from which the caller has marked the room as unread. */
+            /** @description If the caller has marked the room as unread, the seq of the first message to read again. */
             marked_unread?: components["schemas"]["MessageSeq"];
             mentions: number;
             /** @description Whether the caller has turned off notifications for this room. */
@@ -6074,7 +6139,7 @@ export interface components {
         };
         /** @description A request to replace a node's state with that of another node. */
         Refill: {
-            /** @description The voter whose state is right. Needed only if the nodes differ and no majority agrees. */
+            /** @description The id of the voter whose state is correct. Needed only if the nodes differ and no majority agrees. */
             from?: components["schemas"]["NodeId"];
         };
         RenewLock: {
@@ -6087,8 +6152,8 @@ export interface components {
             at: components["schemas"]["Time"];
             by: string;
             /**
-             * @description The message as it was when it was reported. Deleting the message can redact this copy too. Absent for reports
-             *     from before cluster version 5.
+             * @description The message as it was when it was reported. If the policy has `strict_deletion`, this copy is redacted once the
+             *     message is redacted or gone. Absent for reports from before cluster version 5.
              */
             copy?: components["schemas"]["Message"];
             /** @description True if a moderator has taken the report off the room's list. */
@@ -6149,7 +6214,7 @@ export interface components {
         };
         /** @description The rights of users or of guests. An absent limit means no limit, and 0 forbids the action. */
         Rights: {
-            /** @description Whether they may make others members of a room. Otherwise those users are invited instead. */
+            /** @description Whether they may add other users to a room directly. If not, those users get an invitation instead. */
             add_members: boolean;
             /** @description The limit on the bytes of messages, edits, reactions, reports and uploaded files. */
             bytes_per_day?: number;
@@ -6166,7 +6231,7 @@ export interface components {
             messages_per_minute?: number;
             /** @description Whether their accounts may get a new password, second factor or key. */
             passwords: boolean;
-            /** @description Whether their photos keep the place where they were taken. */
+            /** @description Whether the photos that they upload keep their GPS coordinates. */
             photo_locations: boolean;
             /** @description Whether they may change their own name and profile. */
             profile: boolean;
@@ -6197,15 +6262,15 @@ export interface components {
         /** @enum {string} */
         Role: "owner" | "moderator" | "member";
         Room: {
-            /** @description Whether the room is archived, so that nobody can write in it. */
+            /** @description Whether the room is archived, so that nobody can send, edit, react or pin in it. */
             archived?: boolean;
             attributes?: components["schemas"]["Attributes"];
             created_at: components["schemas"]["Time"];
             created_by: components["schemas"]["Name"];
             first_seq: components["schemas"]["Seq"];
             /**
-             * @description True if the group hides its history from those who join. It is absent otherwise. It is always absent in a room
-             *     that a Matrix client has created.
+             * @description True if the room is a group that hides earlier messages from new members. Absent otherwise. A room that a Matrix
+             *     client created uses Matrix's history visibility instead.
              */
             hide_history?: boolean;
             id: number;
@@ -6223,7 +6288,10 @@ export interface components {
              *     further.
              */
             send?: components["schemas"]["Senders"];
-            /** @description The time that an ordinary user must wait between two messages. It is absent unless the room is in slow mode. */
+            /**
+             * @description The time that a user must wait between two messages. Owners, moderators, admins and services are exempt. Absent
+             *     unless the room is in slow mode.
+             */
             slow_ms?: number;
             title?: components["schemas"]["Title"];
         };
@@ -6262,7 +6330,7 @@ export interface components {
         /** @enum {string} */
         RoomKind: "public" | "group" | "direct";
         RoomLevel: {
-            /** @description Without it, the caller's general level applies. */
+            /** @description The notification level for this room. If absent, the level in the caller's notification settings applies. */
             level?: components["schemas"]["NotificationLevel"];
         };
         RoomList: {
@@ -6273,14 +6341,17 @@ export interface components {
         RoomPatch: {
             attributes?: components["schemas"]["Attributes"] | null;
             /**
-             * @description Whether those who join the group from now on read only what is sent while they are members. false or null shows
-             *     the whole history to all members again. For owners.
+             * @description If `true`, people who join the group from now on can read only the messages sent while they are members.
+             *     `false` or null shows the whole history to all members again. For the room's owners.
              */
             hide_history?: boolean | null;
             join?: components["schemas"]["Join"] | null;
             retention?: components["schemas"]["RetentionPatch"] | null;
             send?: components["schemas"]["Senders"] | null;
-            /** @description The time that an ordinary user must wait between two messages, at most a day. 0 or null turns slow mode off. */
+            /**
+             * @description The time that a user must wait between two messages, at most a day. Owners, moderators, admins and services are
+             *     exempt. 0 or null turns slow mode off.
+             */
             slow_ms?: number | null;
             title?: components["schemas"]["Title"] | null;
         };
@@ -6292,7 +6363,10 @@ export interface components {
         /** @description A report as a room's moderators see it. It does not name the reporter. */
         RoomReport: {
             at: components["schemas"]["Time"];
-            /** @description The message as it was when it was reported. Deleting the message can redact this copy too. */
+            /**
+             * @description The message as it was when it was reported. If the policy has `strict_deletion`, this copy is redacted once the
+             *     message is redacted or gone.
+             */
             copy: components["schemas"]["Message"];
             /** @description The message in its current state. Absent if it no longer exists. */
             message?: components["schemas"]["Message"];
@@ -6314,7 +6388,14 @@ export interface components {
         };
         /** @description A scheduled message that is not due yet, or that could not be sent. */
         Scheduled: {
-            /** @description Why the message will not be sent: `no_access`, `read_only`, `limit`, `check`, `late`, `restored`, or else `refused`. */
+            /**
+             * @description Why the message will not be sent. Absent while the message is waiting. `no_access`: the sender can no longer
+             *     access the room, or something that the message refers to is gone. `read_only`: the room is archived, or
+             *     read-only for the sender. `limit`: a quota or slow mode prevented the send. `check`: an external check refused
+             *     the message or could not be reached. `late`: the message could not be sent within an hour of `send_at`.
+             *     `restored`: the cluster was restored or recovered, so the message may have been sent already. `refused`: any
+             *     other reason.
+             */
             failure?: string;
             message: components["schemas"]["NewMessage"];
             name: components["schemas"]["Name"];
@@ -6389,7 +6470,10 @@ export interface components {
         /** @description A new session. Its token is not shown again. */
         Session: {
             expires_at: string;
-            /** @description The session's id, with which another session can end it. Absent after an extension, and from older nodes. */
+            /**
+             * @description The session's id. Use it to end this session from another one. Absent in the response to extending a session,
+             *     and in the responses of older nodes.
+             */
             session?: number;
             token: string;
             user: string;
@@ -6593,8 +6677,12 @@ export interface components {
         /** @description An error, with the number of milliseconds to wait before retrying if the node can estimate it. */
         SocketProblem: {
             /**
-             * @description Tells apart errors with the same code. It is `quota`, `slow_mode`, `suspended`, `read_only`, `check`,
-             *     `second_factor`, `confirmation`, `guesses`, `call_ended`, `call_full` or `not_in_call`.
+             * @description Tells apart errors with the same `code`. `quota`: a quota is used up. `slow_mode`: the room's slow mode forbids
+             *     the send. `suspended`: the user is suspended. `read_only`: the room is archived, or read-only for the caller.
+             *     `check`: an external check refused the message or could not be reached. `second_factor`: a second factor is
+             *     needed besides the password. `confirmation`: prove your identity with `POST /v1/me/confirmation` first.
+             *     `guesses`: too many wrong codes were tried. `call_ended`: the call is over. `call_full`: the call has no place
+             *     for another participant. `not_in_call`: this `peer` is not in the call.
              */
             cause?: string;
             code: string;
@@ -6622,20 +6710,20 @@ export interface components {
         Subject: string;
         /** @description A room with the caller's membership details and unread counts. */
         Summary: {
-            /** @description Whether the room is archived, so that nobody can write in it. */
+            /** @description Whether the room is archived, so that nobody can send, edit, react or pin in it. */
             archived?: boolean;
             attributes?: components["schemas"]["Attributes"];
             created_at: components["schemas"]["Time"];
             created_by: components["schemas"]["Name"];
             /**
-             * @description The number of messages that were edited to mention the caller after the caller had read them. A read receipt
-             *     clears it.
+             * @description The number of messages that were edited to mention the caller after the caller had read them. The caller's next
+             *     read receipt resets this count.
              */
             edit_mentions?: number;
             first_seq: components["schemas"]["Seq"];
             /**
-             * @description True if the group hides its history from those who join. It is absent otherwise. It is always absent in a room
-             *     that a Matrix client has created.
+             * @description True if the room is a group that hides earlier messages from new members. Absent otherwise. A room that a Matrix
+             *     client created uses Matrix's history visibility instead.
              */
             hide_history?: boolean;
             id: number;
@@ -6648,7 +6736,7 @@ export interface components {
             last_seq: components["schemas"]["Seq"];
             /** @description The caller's notification level for this room, if one is set. `muted` overrides it. */
             level?: components["schemas"]["NotificationLevel"];
-            /** @description The message from which the caller has marked the room as unread. */
+            /** @description If the caller has marked the room as unread, the seq of the first message to read again. */
             marked_unread?: components["schemas"]["MessageSeq"];
             member_count: number;
             /**
@@ -6674,7 +6762,10 @@ export interface components {
              *     further.
              */
             send?: components["schemas"]["Senders"];
-            /** @description The time that an ordinary user must wait between two messages. It is absent unless the room is in slow mode. */
+            /**
+             * @description The time that a user must wait between two messages. Owners, moderators, admins and services are exempt. Absent
+             *     unless the room is in slow mode.
+             */
             slow_ms?: number;
             /**
              * @description The number of replies that mention the caller and are unread in their thread, counted up to 100.
@@ -6732,7 +6823,10 @@ export interface components {
              * @default 0
              */
             mentions: number;
-            /** @description The root message of the thread. Once retention has removed it, this is a redacted stand-in without its sender. */
+            /**
+             * @description The root message of the thread. If the room's retention limits have deleted that message, this is a placeholder
+             *     that looks like a redacted message and does not name the sender.
+             */
             message: components["schemas"]["Message"];
             /** @description The seq up to which the caller has read the thread, or 0 if they have read none of it. */
             read: components["schemas"]["Seq"];
@@ -6758,7 +6852,10 @@ export interface components {
              * @default 0
              */
             mentions: number;
-            /** @description The root message of the thread. Once retention has removed it, this is a redacted stand-in without its sender. */
+            /**
+             * @description The root message of the thread. If the room's retention limits have deleted that message, this is a placeholder
+             *     that looks like a redacted message and does not name the sender.
+             */
             message: components["schemas"]["Message"];
             messages: components["schemas"]["Message"][];
             next_cursor?: string;
@@ -6776,7 +6873,7 @@ export interface components {
             device?: components["schemas"]["Device"];
             /** @description The value of `quorate_ticket` in the fragment of the URL to which the browser returned. */
             ticket: string;
-            /** @description The text whose hash was the `challenge` of this sign-in. */
+            /** @description The random text whose SHA-256 the client sent as `challenge` when it began this sign-in. */
             verifier?: string;
         };
         /**
@@ -6864,7 +6961,7 @@ export interface components {
             user: components["schemas"]["Name"];
         };
         Undeletion: {
-            /** @description Another name for the room or the user. It is needed if the old one has been taken. */
+            /** @description A new name for the restored room or user. Required if the old name has been taken since. */
             name?: components["schemas"]["Name"];
         };
         Undo: {
@@ -6872,11 +6969,11 @@ export interface components {
             running: boolean;
             /** @description How long a deletion can be undone. */
             within_ms: number;
-            /** @description The longest time that can be chosen: half of the nodes' `--erase-within`. */
+            /** @description The largest allowed `within_ms`: half of the leader's `--erase-within`. */
             within_ms_max: number;
         };
         UnreadMark: {
-            /** @description The first message to read again. */
+            /** @description The seq of the first message to read again. */
             seq: components["schemas"]["MessageSeq"];
         };
         /**
@@ -6888,7 +6985,7 @@ export interface components {
             attributes?: components["schemas"]["Attributes"];
             /** @description The URL of a picture, or the id of an uploaded file. */
             avatar?: components["schemas"]["Avatar"];
-            /** @description Whether an admin has marked the user as a bot. It is absent otherwise. */
+            /** @description True if an admin has marked the user as a bot. Absent otherwise. */
             bot?: boolean;
             created_at: components["schemas"]["Time"];
             display_name: components["schemas"]["DisplayName"];
@@ -7007,7 +7104,7 @@ export interface components {
     };
     responses: never;
     parameters: {
-        /** @description Makes retries safe. For 24 hours, a caller who repeats a request with the same key gets the first one's outcome. */
+        /** @description Makes retries safe. For 24 hours, a caller who repeats a request with the same key gets the outcome of the first request. docs/api/requests.md lists the exceptions. */
         "header-Idempotency-Key": string;
         /** @description `NAME;token=N`: apply the write only if this lock is held with this token. The name is percent-encoded. */
         "header-If-Lock": string;
@@ -7025,7 +7122,7 @@ export interface components {
         "header-Range": string;
         /** @description How long the node may work on the request, in milliseconds. */
         "header-Request-Timeout-Ms": number;
-        /** @description A position from an earlier response. The read waits until the node has reached it. */
+        /** @description The `X-Quorate-Position` of an earlier response. The read waits until the node's state is at least that recent. */
         "header-X-Quorate-Min-Position": string;
         /** @description The user to act as, percent-encoded. Only with `--auth open` and no token. The default is root. */
         "header-X-Quorate-User": string;
@@ -7041,7 +7138,7 @@ export interface components {
         "path-check": components["schemas"]["Name"];
         /** @description The collection's name, percent-encoded. */
         "path-collection": components["schemas"]["Name"];
-        /** @description The number of the deletion. */
+        /** @description The deletion's number, as `GET /v1/deletions` lists it. */
         "path-deletion": components["schemas"]["Rev"];
         /** @description The caller's name for the device, percent-encoded. */
         "path-device": components["schemas"]["Name"];
@@ -7049,7 +7146,7 @@ export interface components {
         "path-election": components["schemas"]["Name"];
         /** @description The file's id. */
         "path-file": components["schemas"]["FileId"];
-        /** @description The group's name, percent-encoded. A to Z become lower case. */
+        /** @description The group's name, percent-encoded. The letters A to Z are converted to lower case. */
         "path-group": components["schemas"]["Name"];
         /** @description The group's name, percent-encoded. */
         "path-group-of-ack": components["schemas"]["Name"];
@@ -7145,7 +7242,7 @@ export interface components {
         "query-around": number;
         /** @description Start at the first message that was sent at or after this time. */
         "query-at": string;
-        /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. For admins, it searches all rooms unless `all=false` is given. Continue while there is a `next_cursor`, even if a page is not full. */
+        /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. If the caller is an admin, all rooms are searched, unless `all=false` is given. Continue while there is a `next_cursor`, even if a page is not full. */
         "query-attribute": string;
         /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. Invitations are left out. Continue while there is a `next_cursor`, even if a page is not full. */
         "query-attribute-of-getOverview": string;
@@ -7155,11 +7252,11 @@ export interface components {
         "query-before": number;
         /** @description Only messages sent before this time. */
         "query-before-of-search": string;
-        /** @description The SHA-256 of a random verifier, in base64url. The ticket then works only together with that verifier. */
+        /** @description The base64url-encoded SHA-256 of a random secret that the client keeps. To exchange the sign-in's ticket for a session, the client must then send that secret as `verifier` to `POST /v1/sessions`. */
         "query-challenge": string;
         /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
         "query-cursor": string;
-        /** @description If `true`, also erase the user's content and name. docs/api/erasure.md lists what stays. For admins. The response is 202, and `listErasures` shows the progress. */
+        /** @description If `true`, also erase the user's content and name. docs/api/erasure.md lists what stays. For admins. The response is 202, and `GET /v1/erasures` shows the progress. */
         "query-erase": "true" | "false";
         /** @description Return only these kinds of events, separated by commas. */
         "query-events": string;
@@ -7179,29 +7276,29 @@ export interface components {
         "query-id-of-deleteUserUnderApi": number;
         /** @description List only the erasure of the user with this id. */
         "query-id-of-listErasures": number;
-        /** @description If `true`, return a piece of the index of uploaded files instead. Pieces beyond its end are empty. */
+        /** @description If `true`, return a piece of the index that lists the uploaded files, instead of a piece of the backup. Pieces beyond the end of the index are empty. */
         "query-index": boolean;
         /** @description The `iss` claim of the identity's JWTs. */
         "query-issuer": string;
-        /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+        /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
         "query-level": "linearizable" | "local";
         /** @description The maximum number of items to return. */
         "query-limit": number;
         /** @description The maximum number of changes to return. */
         "query-limit-of-listChanges": number;
-        /** @description A link created by `linkFile`. It authorizes the download without a token. */
+        /** @description The `link` value in a URL from `POST /v1/files/{file}/link`. It authorizes the download without a token. */
         "query-link": string;
         /** @description A user name to look up. May be repeated. Unknown users are left out, and the response has only one page. */
         "query-name": string[];
         /** @description The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes. It must not be `.` or `..`. */
         "query-name-of-a-file": string;
-        /** @description A member, a group of users, or `here` for the members who are online. Letter case is ignored. May be repeated. Above 10,000 members, `here` is unknown and a member's name must be exact. */
+        /** @description The name of a member or of a group of users, or `here` for the members who are online. May be repeated. Letter case is ignored. In a room with more than 10,000 members, `here` does not work, and a member's name must have the right letter case. */
         "query-name-of-lookUpMentions": string[];
         /** @description The order of the results. `best` prefers short messages and messages that contain the words often. Without words, the order is always `newest`. */
         "query-order": "best" | "newest";
         /** @description Return the events after this position. By default, only new events are returned. */
         "query-position": string;
-        /** @description The `position` of an earlier response. The request waits up to `wait_ms` for the service to change after it. */
+        /** @description The `position` of an earlier response. If the service has not changed since that response, the request waits up to `wait_ms` for a change. */
         "query-position-of-getService": string;
         /** @description Where to begin: `now`, `start` (the oldest retained change), or the position from an earlier response. */
         "query-position-of-listChanges": string;
@@ -7213,13 +7310,13 @@ export interface components {
         "query-public": "true" | "false";
         /** @description Without `room`, also search the public rooms that the caller may read and has not joined. */
         "query-public-of-search": "true" | "false";
-        /** @description Only users for whom each of these words begins a word of their name or display name. Case and accents are ignored, and the best matches come first. */
+        /** @description The words to search for. Each must be the beginning of a word in the user's name or display name. Case and accents are ignored, and the best matches come first. */
         "query-q": string;
-        /** @description Only rooms for which each of these words begins a word of their name or title. Case and accents are ignored. With `public=true`, any part of the name or title matches too. Continue while there is a `next_cursor`, even if a page is not full. */
+        /** @description The words to search for. Each must be the beginning of a word in the room's name or title. Case and accents are ignored. With `public=true`, any part of the name or title matches too. Continue while there is a `next_cursor`, even if a page is not full. */
         "query-q-of-listRooms": string;
-        /** @description Words that a message must all contain, in its text or in the names of its files. Case and accents are ignored. Put a phrase in double quotes. `word*` finds words by their beginning. It may be empty if `sender`, `before`, `after`, `has_file` or `attribute` is given. */
+        /** @description Words that a message must all contain, in its text or in the names of its files. Case and accents are ignored. Put a phrase in double quotes. `tea*` finds words that begin with `tea`. `q` may be empty if `sender`, `before`, `after`, `has_file` or `attribute` is given. */
         "query-q-of-search": string;
-        /** @description The reason for breaking the lock. It is reported to the holders. Only with `force=true`. */
+        /** @description Why the lock is taken away. The reason is reported to the holders. Only with `force=true`. */
         "query-reason": string;
         /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
         "query-redirect": "true" | "false";
@@ -7235,15 +7332,15 @@ export interface components {
         "query-room-of-search": string;
         /** @description Only messages sent by this user. */
         "query-sender": string;
-        /** @description The `index` of an unfinished result. The request goes on waiting for that comparison, or for a later one. */
+        /** @description To keep waiting for an unfinished comparison, pass the `index` from its response. You then get the result of that comparison or of a later one. */
         "query-since": number;
         /** @description List the deliveries in this state. A hook keeps only the last 100 that were `delivered`. */
         "query-state": "pending" | "failed" | "delivered";
         /** @description The `sub` claim of the identity's JWTs. */
         "query-subject": string;
-        /** @description The fencing token of the grant. Give either this or `force=true`. */
+        /** @description The fencing token that you got when you acquired the lock. Give either this or `force=true`. */
         "query-token": number;
-        /** @description If `true`, list only the threads that count in the caller's `thread_unread` or `thread_mentions`. */
+        /** @description If `true`, list only followed threads with unread replies, and threads with an unread mention of the caller. */
         "query-unread": "true" | "false";
         /** @description If `true`, list only what the caller has not read. */
         "query-unread-of-listFollowedThreads": "true" | "false";
@@ -7265,11 +7362,11 @@ export interface components {
         "query-wait_ms": number;
         /** @description Scale a picture down to at most this many pixels wide. */
         "query-width": number;
-        /** @description Extra fields. `reactions` adds each message's `reactions`, as returned by `listReactions`. `replies` adds `replies` (a count) and `last_reply` (a seq) to each message that has a thread. */
+        /** @description Extra fields. `reactions` adds each message's `reactions`, as `GET /v1/rooms/{room}/messages/{seq}/reactions` returns them. `replies` adds `replies` (a count) and `last_reply` (a seq) to each message that has a thread. */
         "query-with": "reactions" | "replies" | "reactions,replies";
-        /** @description Further events: `deltas` for the text of streaming messages as it is written, and `signals`. */
+        /** @description Extra events to deliver. `deltas` adds the text of streaming messages as it is written. `signals` adds the short-lived data that members send with `POST /v1/rooms/{room}/signals`. */
         "query-with-of-streamAll": "deltas" | "signals" | "deltas,signals";
-        /** @description Further events: `deltas` for the text of streaming messages as it is written, and `signals`. */
+        /** @description Extra events to deliver. `deltas` adds the text of streaming messages as it is written. `signals` adds the short-lived data that members send with `POST /v1/rooms/{room}/signals`. */
         "query-with-of-sync": "deltas" | "signals" | "deltas,signals";
     };
     requestBodies: never;
@@ -7281,7 +7378,7 @@ export interface operations {
     beginBackup: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -7304,7 +7401,7 @@ export interface operations {
     getBackupCheck: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -7330,9 +7427,9 @@ export interface operations {
     getBackupPiece: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
-                /** @description If `true`, return a piece of the index of uploaded files instead. Pieces beyond its end are empty. */
+                /** @description If `true`, return a piece of the index that lists the uploaded files, instead of a piece of the backup. Pieces beyond the end of the index are empty. */
                 index?: components["parameters"]["query-index"];
             };
             header?: never;
@@ -7360,7 +7457,7 @@ export interface operations {
     getIceServers: {
         parameters: {
             query: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The room whose call you have joined. */
                 room: components["parameters"]["query-room"];
@@ -7385,7 +7482,7 @@ export interface operations {
     listChanges: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description Where to begin: `now`, `start` (the oldest retained change), or the position from an earlier response. */
                 position?: components["parameters"]["query-position-of-listChanges"];
@@ -7418,7 +7515,7 @@ export interface operations {
     listChecks: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -7495,7 +7592,7 @@ export interface operations {
     getCluster: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -7518,7 +7615,7 @@ export interface operations {
     getAuthRule: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -7566,7 +7663,7 @@ export interface operations {
     getBackups: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -7635,7 +7732,7 @@ export interface operations {
     examineCluster: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -7658,7 +7755,7 @@ export interface operations {
     getDiskErasure: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -7706,7 +7803,7 @@ export interface operations {
     getFileStore: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -7987,9 +8084,9 @@ export interface operations {
     verifyCluster: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
-                /** @description The `index` of an unfinished result. The request goes on waiting for that comparison, or for a later one. */
+                /** @description To keep waiting for an unfinished comparison, pass the `index` from its response. You then get the result of that comparison or of a later one. */
                 since?: components["parameters"]["query-since"];
             };
             header?: never;
@@ -8012,7 +8109,7 @@ export interface operations {
     listGroups: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -8039,7 +8136,7 @@ export interface operations {
     getGroup: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -8147,7 +8244,7 @@ export interface operations {
     listDeadLetters: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -8295,7 +8392,7 @@ export interface operations {
     listDeletions: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -8327,7 +8424,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description The number of the deletion. */
+                /** @description The deletion's number, as `GET /v1/deletions` lists it. */
                 deletion: components["parameters"]["path-deletion"];
             };
             cookie?: never;
@@ -8385,7 +8482,7 @@ export interface operations {
     getElection: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -8469,7 +8566,7 @@ export interface operations {
     streamElection: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -8495,7 +8592,7 @@ export interface operations {
     listErasures: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -8553,13 +8650,13 @@ export interface operations {
     getFile: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description Scale a picture down to at most this many pixels wide. */
                 width?: components["parameters"]["query-width"];
                 /** @description Scale a picture down to at most this many pixels high. */
                 height?: components["parameters"]["query-height"];
-                /** @description A link created by `linkFile`. It authorizes the download without a token. */
+                /** @description The `link` value in a URL from `POST /v1/files/{file}/link`. It authorizes the download without a token. */
                 link?: components["parameters"]["query-link"];
             };
             header?: never;
@@ -8643,7 +8740,7 @@ export interface operations {
     listHooks: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -8670,7 +8767,7 @@ export interface operations {
     getHook: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -8750,7 +8847,7 @@ export interface operations {
     listHookDeliveries: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -8808,7 +8905,7 @@ export interface operations {
     listInviteLinks: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -8957,7 +9054,7 @@ export interface operations {
     listWaitingPeople: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -9004,7 +9101,7 @@ export interface operations {
     listLocks: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -9031,7 +9128,7 @@ export interface operations {
     getLock: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -9089,11 +9186,11 @@ export interface operations {
             query?: {
                 /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
-                /** @description The fencing token of the grant. Give either this or `force=true`. */
+                /** @description The fencing token that you got when you acquired the lock. Give either this or `force=true`. */
                 token?: components["parameters"]["query-token"];
                 /** @description If `true`, take the lock away from all holders. For admins and services. Requires `reason`. */
                 force?: components["parameters"]["query-force"];
-                /** @description The reason for breaking the lock. It is reported to the holders. Only with `force=true`. */
+                /** @description Why the lock is taken away. The reason is reported to the holders. Only with `force=true`. */
                 reason?: components["parameters"]["query-reason"];
             };
             header?: never;
@@ -9147,7 +9244,7 @@ export interface operations {
     streamLock: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -9218,7 +9315,7 @@ export interface operations {
     getMailServer: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -9346,7 +9443,7 @@ export interface operations {
     getMatrix: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -9394,7 +9491,7 @@ export interface operations {
     listAppServices: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -9469,7 +9566,7 @@ export interface operations {
     getMe: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -9492,7 +9589,7 @@ export interface operations {
     listBlocked: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -9608,7 +9705,7 @@ export interface operations {
     listData: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -9631,7 +9728,7 @@ export interface operations {
     getData: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -9709,7 +9806,7 @@ export interface operations {
     listDevices: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -9784,7 +9881,7 @@ export interface operations {
     getOwnEmail: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -9899,7 +9996,7 @@ export interface operations {
     listInvitations: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -9922,7 +10019,7 @@ export interface operations {
     listMentions: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -9983,7 +10080,7 @@ export interface operations {
     getNotifications: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -10031,7 +10128,7 @@ export interface operations {
     listPasskeys: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -10173,7 +10270,7 @@ export interface operations {
     listScheduled: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -10248,7 +10345,7 @@ export interface operations {
     listFollowedThreads: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -10345,7 +10442,7 @@ export interface operations {
     getOverview: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -10376,7 +10473,7 @@ export interface operations {
     getPolicy: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -10428,7 +10525,7 @@ export interface operations {
     getInvitePolicy: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -10476,7 +10573,7 @@ export interface operations {
     getPresence: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description A user name to look up. May be repeated. Unknown users are left out, and the response has only one page. */
                 name?: components["parameters"]["query-name"];
@@ -10523,7 +10620,7 @@ export interface operations {
     getPreviewSettings: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -10571,7 +10668,7 @@ export interface operations {
     listPushApps: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -10673,7 +10770,7 @@ export interface operations {
     getPushKey: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -10721,7 +10818,7 @@ export interface operations {
     listRecords: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description Only the keys that begin with this prefix. */
                 prefix?: components["parameters"]["query-prefix"];
@@ -10753,7 +10850,7 @@ export interface operations {
     getRecord: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -10839,7 +10936,7 @@ export interface operations {
     listReports: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -10890,7 +10987,7 @@ export interface operations {
     listRooms: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -10900,9 +10997,9 @@ export interface operations {
                 all?: components["parameters"]["query-all"];
                 /** @description If `true`, list the rooms that anybody may join. This cannot be combined with `all=true` or `attribute`. */
                 public?: components["parameters"]["query-public"];
-                /** @description Only rooms for which each of these words begins a word of their name or title. Case and accents are ignored. With `public=true`, any part of the name or title matches too. Continue while there is a `next_cursor`, even if a page is not full. */
+                /** @description The words to search for. Each must be the beginning of a word in the room's name or title. Case and accents are ignored. With `public=true`, any part of the name or title matches too. Continue while there is a `next_cursor`, even if a page is not full. */
                 q?: components["parameters"]["query-q-of-listRooms"];
-                /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. For admins, it searches all rooms unless `all=false` is given. Continue while there is a `next_cursor`, even if a page is not full. */
+                /** @description `KEY:VALUE`: only rooms whose top-level attribute `KEY` is this string, number or boolean. If the caller is an admin, all rooms are searched, unless `all=false` is given. Continue while there is a `next_cursor`, even if a page is not full. */
                 attribute?: components["parameters"]["query-attribute"];
             };
             header?: never;
@@ -10952,7 +11049,7 @@ export interface operations {
     getRoom: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -11082,7 +11179,7 @@ export interface operations {
     listBans: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -11198,7 +11295,7 @@ export interface operations {
     getCall: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -11346,7 +11443,7 @@ export interface operations {
     listIncoming: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -11428,7 +11525,7 @@ export interface operations {
     listInvited: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -11506,7 +11603,7 @@ export interface operations {
     listMembers: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -11612,9 +11709,9 @@ export interface operations {
     lookUpMentions: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
-                /** @description A member, a group of users, or `here` for the members who are online. Letter case is ignored. May be repeated. Above 10,000 members, `here` is unknown and a member's name must be exact. */
+                /** @description The name of a member or of a group of users, or `here` for the members who are online. May be repeated. Letter case is ignored. In a room with more than 10,000 members, `here` does not work, and a member's name must have the right letter case. */
                 name?: components["parameters"]["query-name-of-lookUpMentions"];
             };
             header?: never;
@@ -11640,7 +11737,7 @@ export interface operations {
     listMessages: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -11652,7 +11749,7 @@ export interface operations {
                 around?: components["parameters"]["query-around"];
                 /** @description Start at the first message that was sent at or after this time. */
                 at?: components["parameters"]["query-at"];
-                /** @description Extra fields. `reactions` adds each message's `reactions`, as returned by `listReactions`. `replies` adds `replies` (a count) and `last_reply` (a seq) to each message that has a thread. */
+                /** @description Extra fields. `reactions` adds each message's `reactions`, as `GET /v1/rooms/{room}/messages/{seq}/reactions` returns them. `replies` adds `replies` (a count) and `last_reply` (a seq) to each message that has a thread. */
                 with?: components["parameters"]["query-with"];
             };
             header?: never;
@@ -11738,7 +11835,7 @@ export interface operations {
     getMessage: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -11907,7 +12004,7 @@ export interface operations {
     listLinkPreviews: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -11961,7 +12058,7 @@ export interface operations {
     listReactions: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -12083,7 +12180,7 @@ export interface operations {
     listRevisions: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -12115,7 +12212,7 @@ export interface operations {
     getMessageStatus: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -12197,7 +12294,7 @@ export interface operations {
     listPins: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -12223,7 +12320,7 @@ export interface operations {
     listReceipts: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -12281,7 +12378,7 @@ export interface operations {
     listRedactions: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -12335,7 +12432,7 @@ export interface operations {
     listRoomReports: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -12444,7 +12541,7 @@ export interface operations {
     streamRoom: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description Return the messages after this seq. */
                 after?: components["parameters"]["query-after"];
@@ -12472,13 +12569,13 @@ export interface operations {
     listThreads: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
                 /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
-                /** @description If `true`, list only the threads that count in the caller's `thread_unread` or `thread_mentions`. */
+                /** @description If `true`, list only followed threads with unread replies, and threads with an unread mention of the caller. */
                 unread?: components["parameters"]["query-unread"];
             };
             header?: never;
@@ -12504,7 +12601,7 @@ export interface operations {
     getThread: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -12695,9 +12792,9 @@ export interface operations {
     search: {
         parameters: {
             query: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
-                /** @description Words that a message must all contain, in its text or in the names of its files. Case and accents are ignored. Put a phrase in double quotes. `word*` finds words by their beginning. It may be empty if `sender`, `before`, `after`, `has_file` or `attribute` is given. */
+                /** @description Words that a message must all contain, in its text or in the names of its files. Case and accents are ignored. Put a phrase in double quotes. `tea*` finds words that begin with `tea`. `q` may be empty if `sender`, `before`, `after`, `has_file` or `attribute` is given. */
                 q: components["parameters"]["query-q-of-search"];
                 /** @description Search only this room. It can be any room that the caller may read. */
                 room?: components["parameters"]["query-room-of-search"];
@@ -12740,7 +12837,7 @@ export interface operations {
     listServices: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -12767,11 +12864,11 @@ export interface operations {
     getService: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description If `true`, leave out the instances that are `critical`. */
                 healthy?: components["parameters"]["query-healthy"];
-                /** @description The `position` of an earlier response. The request waits up to `wait_ms` for the service to change after it. */
+                /** @description The `position` of an earlier response. If the service has not changed since that response, the request waits up to `wait_ms` for a change. */
                 position?: components["parameters"]["query-position-of-getService"];
                 /** @description How many milliseconds to wait if there is nothing to return yet. */
                 wait_ms?: components["parameters"]["query-wait_ms"];
@@ -12857,7 +12954,7 @@ export interface operations {
     listSessions: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The user who owns the sessions. Defaults to the caller. Only admins and root may name another user. */
                 user?: components["parameters"]["query-user-of-listSessions"];
@@ -13029,7 +13126,7 @@ export interface operations {
             query?: {
                 /** @description The page to which the browser returns after the sign-in. Its origin must be a node, `--public-url` or a `--cors-origin`. Defaults to the cluster's own page. */
                 return_to?: components["parameters"]["query-return_to"];
-                /** @description The SHA-256 of a random verifier, in base64url. The ticket then works only together with that verifier. */
+                /** @description The base64url-encoded SHA-256 of a random secret that the client keeps. To exchange the sign-in's ticket for a session, the client must then send that secret as `verifier` to `POST /v1/sessions`. */
                 challenge?: components["parameters"]["query-challenge"];
             };
             header?: never;
@@ -13081,13 +13178,13 @@ export interface operations {
     streamAll: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description Return the events after this position. By default, only new events are returned. */
                 position?: components["parameters"]["query-position"];
                 /** @description Also deliver the `presence` events of these users (at most 500). */
                 presence?: components["parameters"]["query-presence"];
-                /** @description Further events: `deltas` for the text of streaming messages as it is written, and `signals`. */
+                /** @description Extra events to deliver. `deltas` adds the text of streaming messages as it is written. `signals` adds the short-lived data that members send with `POST /v1/rooms/{room}/signals`. */
                 with?: components["parameters"]["query-with-of-streamAll"];
             };
             header?: never;
@@ -13110,7 +13207,7 @@ export interface operations {
     listSuspensions: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -13137,7 +13234,7 @@ export interface operations {
     sync: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description Return the events after this position. By default, only new events are returned. */
                 position?: components["parameters"]["query-position"];
@@ -13145,7 +13242,7 @@ export interface operations {
                 wait_ms?: components["parameters"]["query-wait_ms"];
                 /** @description Also deliver the `presence` events of these users (at most 500). */
                 presence?: components["parameters"]["query-presence"];
-                /** @description Further events: `deltas` for the text of streaming messages as it is written, and `signals`. */
+                /** @description Extra events to deliver. `deltas` adds the text of streaming messages as it is written. `signals` adds the short-lived data that members send with `POST /v1/rooms/{room}/signals`. */
                 with?: components["parameters"]["query-with-of-sync"];
             };
             header?: never;
@@ -13195,7 +13292,7 @@ export interface operations {
     getUndo: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -13243,7 +13340,7 @@ export interface operations {
     getUnread: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -13266,7 +13363,7 @@ export interface operations {
     listUserGroups: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -13294,7 +13391,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description The group's name, percent-encoded. A to Z become lower case. */
+                /** @description The group's name, percent-encoded. The letters A to Z are converted to lower case. */
                 group: components["parameters"]["path-group"];
             };
             cookie?: never;
@@ -13322,7 +13419,7 @@ export interface operations {
             };
             header?: never;
             path: {
-                /** @description The group's name, percent-encoded. A to Z become lower case. */
+                /** @description The group's name, percent-encoded. The letters A to Z are converted to lower case. */
                 group: components["parameters"]["path-group"];
             };
             cookie?: never;
@@ -13341,7 +13438,7 @@ export interface operations {
     listUsers: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
@@ -13351,7 +13448,7 @@ export interface operations {
                 name?: components["parameters"]["query-name"];
                 /** @description A user id to look up. Works like `name`, and can be combined with it. */
                 id?: components["parameters"]["query-id"];
-                /** @description Only users for whom each of these words begins a word of their name or display name. Case and accents are ignored, and the best matches come first. */
+                /** @description The words to search for. Each must be the beginning of a word in the user's name or display name. Case and accents are ignored, and the best matches come first. */
                 q?: components["parameters"]["query-q"];
             };
             header?: never;
@@ -13401,7 +13498,7 @@ export interface operations {
     getUser: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -13429,7 +13526,7 @@ export interface operations {
             query?: {
                 /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
                 redirect?: components["parameters"]["query-redirect"];
-                /** @description If `true`, also erase the user's content and name. docs/api/erasure.md lists what stays. For admins. The response is 202, and `listErasures` shows the progress. */
+                /** @description If `true`, also erase the user's content and name. docs/api/erasure.md lists what stays. For admins. The response is 202, and `GET /v1/erasures` shows the progress. */
                 erase?: components["parameters"]["query-erase"];
                 /** @description The user's id. It requires `erase=true`, and allows erasing a user whose account is already deleted. */
                 id?: components["parameters"]["query-id-of-deleteUser"];
@@ -13494,7 +13591,7 @@ export interface operations {
     exportUser: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -13521,7 +13618,7 @@ export interface operations {
     getFactors: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -13571,7 +13668,7 @@ export interface operations {
     listIdentities: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -13681,7 +13778,7 @@ export interface operations {
     listKeys: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
@@ -13899,7 +13996,7 @@ export interface operations {
     openSocket: {
         parameters: {
             query?: {
-                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, and works without a leader. */
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
             };
             header?: never;
