@@ -63,9 +63,11 @@ def filter_failure(context, failure, case, response):
         table, text = "accepted", failure.message
     else:
         return True
-    return not any(
-        part in text for part in EXCEPTIONS[table].get(operation_id(case), [])
-    )
+    parts = EXCEPTIONS[table].get(operation_id(case), [])
+    # A transaction holds requests of other operations, which keep their rules.
+    if table == "refused" and operation_id(case) == "transact":
+        parts = [part for listed in EXCEPTIONS[table].values() for part in listed]
+    return not any(part in text for part in parts)
 
 
 def operation_id(case):
