@@ -11,7 +11,8 @@ pub(crate) struct WebSettings {
     #[arg(long, env = "QUORATE_TRUSTED_PROXY", value_name = "CIDR", value_delimiter = ',')]
     pub(crate) trusted_proxy: Option<Vec<String>>,
     /// Origin whose web pages may call `/v1` from a browser (CORS). By default, only pages from the nodes themselves or
-    /// from `--public-url` may call it. Requires `--auth on`. May be repeated [example: `https://app.example.org`]
+    /// from `--public-url` may call it. The listed origins can also receive the results of sign-ins, so list only those
+    /// that you trust. Requires `--auth on`. May be repeated [example: `https://app.example.org`]
     #[arg(long, env = "QUORATE_CORS_ORIGIN", value_name = "ORIGIN", value_delimiter = ',')]
     pub(crate) cors_origin: Option<Vec<String>>,
     /// Private network that the node may reach for notifications, mail, hooks, message checks and Matrix bridges. Any
