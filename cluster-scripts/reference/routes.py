@@ -91,7 +91,9 @@ def facts(route: Route, usual: Usual, common: Json) -> Iterator[str]:
         for side, schema in answer.get("x-quorate-frames", {}).items():
             yield f"Frames ({side}): {type_of(schema, TYPES)}."
     takes_key = any(parameter["name"] == "Idempotency-Key" for parameter in route.parameters.values())
-    if takes_key and not any("idempotency_mismatch" in error for error in route.errors):
+    stores_result = any("idempotency_mismatch" in error for error in route.errors)
+    explains_key = "Idempotency-Key" in description(route.operation)
+    if takes_key and not stores_result and not explains_key:
         yield "Ignores `Idempotency-Key`: a repeated request runs again."
     taken = {key for key in route.parameters if key in common and common[key]["in"] != "path"}
     for label, keys in [("Also takes", taken - usual.parameters), ("Does not take", usual.parameters - taken)]:
