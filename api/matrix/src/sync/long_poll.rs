@@ -145,8 +145,10 @@ impl<'a> LongPoll<'a> {
         let (call, notifier) = (self.call, &self.call.app.notifier);
         let position = call.read_local(false, |state| Ok(state.position)).await?;
         let listener = notifier.add_listener(self.user, position)?;
-        let rooms = call.read_local(true, |state| Ok(state.joined_rooms()?)).await?;
-        notifier.add_rooms(self.user, &listener, rooms)
+        let (rooms, read_at) = call
+            .read_local(true, |state| Ok((state.joined_rooms()?, state.position.revision)))
+            .await?;
+        notifier.add_rooms(self.user, &listener, rooms, read_at)
     }
 }
 

@@ -121,14 +121,22 @@ impl Notifier {
     }
 
     /// Adds the rooms that were read after [`Self::add_listener`], unless that listener was dropped meanwhile.
-    pub(super) fn add_rooms(&self, user: UserId, added: &watch::Receiver<()>, rooms: Vec<RoomId>) -> Result<(), Error> {
+    pub(super) fn add_rooms(
+        &self,
+        user: UserId,
+        added: &watch::Receiver<()>,
+        rooms: Vec<RoomId>,
+        read_at: Revision,
+    ) -> Result<(), Error> {
         let state = &mut *self.lock();
         if state.memberships + rooms.len() > MEMBERSHIPS_MAX {
             return Err(full());
         }
         let listener = state.listeners.get_mut(&user);
         if let Some(listener) = listener.filter(|it| it.from.is_none() && it.wake.subscribe().same_channel(added)) {
-            listener.from = state.position.map(|position| position.revision);
+            // The notifier can be behind the read. A room that was deleted in between is not among `rooms`, so its
+            // deletion will not mark this listener.
+            listener.from = state.position.map(|position| position.revision.max(read_at));
             rooms.into_iter().for_each(|room| state.set_member(user, room, true));
         }
         Ok(())
@@ -287,5 +295,25 @@ impl State {
         self.previews.retain(|_, wake| !wake.is_closed());
         self.position
             .take_if(|_| self.listeners.is_empty() && self.previews.is_empty());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_state_machine::{Epoch, SpaceId};
+
+    use super::*;
+
+    #[test]
+    fn no_hint_hides_a_room_that_was_deleted_just_before_a_user_was_added() {
+        let (notifier, user) = (Notifier::default(), UserId(1));
+        let (before, deletion) = (Revision(5), Revision(6));
+        let position = Position::after(Epoch(1), SpaceId::MAIN, before);
+        let listener = notifier.add_listener(user, position).unwrap();
+        notifier.add_rooms(user, &listener, Vec::new(), deletion).unwrap();
+        notifier.lock().apply(deletion, Change::RoomDeleted(RoomId(1)));
+
+        assert_eq!(notifier.poll(user, Some(before)).unwrap().hint, None);
+        assert!(notifier.poll(user, Some(deletion)).unwrap().hint.is_some());
     }
 }
