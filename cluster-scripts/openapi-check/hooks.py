@@ -41,6 +41,16 @@ def before_load_schema(context, raw_schema):
             }
 
 
+@schemathesis.hook("before_load_schema")
+def inherit_exceptions(context, raw_schema):
+    """An operation keeps its listed refusals when it is part of a transaction."""
+    refused = EXCEPTIONS["refused"]
+    for operations in raw_schema["paths"].values():
+        for operation in operations.values():
+            if operation.get("x-quorate-in-transactions"):
+                refused["transact"] += refused.get(operation["operationId"], [])
+
+
 def event_schema(name, data):
     text = {
         "type": "string",
@@ -63,11 +73,9 @@ def filter_failure(context, failure, case, response):
         table, text = "accepted", failure.message
     else:
         return True
-    parts = EXCEPTIONS[table].get(operation_id(case), [])
-    # A transaction holds requests of other operations, which keep their rules.
-    if table == "refused" and operation_id(case) == "transact":
-        parts = [part for listed in EXCEPTIONS[table].values() for part in listed]
-    return not any(part in text for part in parts)
+    return not any(
+        part in text for part in EXCEPTIONS[table].get(operation_id(case), [])
+    )
 
 
 def operation_id(case):
