@@ -141,7 +141,16 @@ async fn only_new_people_join_the_default_rooms() {
 async fn a_sign_in_forgives_what_is_unambiguous() {
     let node = Node::with_fixtures().await;
     patch(&node, "ann", json!({"password": "tea", "email": "ann@example.com"})).await;
-    for user in ["Bob", "Иван"] {
+    let (longest, longest_upper) = ("i".repeat(128), "I".repeat(128));
+    for user in [
+        "Bob",
+        "Иван",
+        "ИванПетров",
+        "Νίκος.Παπάς",
+        "Aydınİpek",
+        "José-Émile",
+        &longest,
+    ] {
         node.post("/v1/users", json!({"user": user, "password": "tea"}))
             .await
             .expect(201);
@@ -150,6 +159,13 @@ async fn a_sign_in_forgives_what_is_unambiguous() {
         (" ANN ", Some("ann")),
         ("Ann@Example.com", Some("ann")),
         ("иван", Some("Иван")),
+        ("иванпетров", Some("ИванПетров")),
+        ("ИВАНП", None),
+        ("ΝΊΚΟΣ.ΠΑΠΆΣ", Some("Νίκος.Παπάς")),
+        ("aydınipek", Some("Aydınİpek")),
+        ("AYDINIPEK", Some("Aydınİpek")),
+        ("josé-émile", Some("José-Émile")),
+        (&longest_upper, Some(&longest)),
         ("Bob", Some("Bob")),
         ("BOB", None),
         ("nobody@example.com", None),

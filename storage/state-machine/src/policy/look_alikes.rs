@@ -169,7 +169,7 @@ pub(crate) fn continue_backfill<V: View>(context: &mut Context<'_, V>) -> Result
     }
 }
 
-pub(crate) fn key(user: UserId, name: &str) -> at::LookAlike {
+fn key(user: UserId, name: &str) -> at::LookAlike {
     let skeleton = TokenHash(Blake2b256::digest(skeleton(name)).into());
     at::LookAlike { skeleton, user }
 }

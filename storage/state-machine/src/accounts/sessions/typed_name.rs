@@ -5,10 +5,12 @@ use std::collections::BTreeSet;
 use crate::accounts::mail::addresses;
 use crate::accounts::proofs::{Credentials, GetCredentials};
 use crate::engine::prelude::*;
-use crate::policy::look_alikes;
+use crate::limits::NAME_BYTES_MAX;
 
-/// The number of similar names that are compared. With more, only the exact name signs in.
-const COMPARED_MAX: usize = 64;
+/// Enough for the longest name if no other name is similar. With more lookups, only the exact name signs in.
+const LOOKUPS_MAX: usize = 4 * NAME_BYTES_MAX;
+/// Letters whose other case depends on the language (Turkish) or on their place in a word (Greek).
+const IRREGULAR_CASES: [&[char]; 2] = [&['i', 'I', 'ı', 'İ'], &['σ', 'ς', 'Σ']];
 
 /// Like [`GetCredentials`], for what a user has typed. It returns the account with that name, and then the one with that
 /// address. They can differ, because anybody may take another person's address as a name.
@@ -44,24 +46,61 @@ fn by_name<V: View + ?Sized>(read: &Reader<'_, V>, typed: &str) -> Result<Option
     if let Some(user) = read.user_named(typed)? {
         return Ok(Some(user.id));
     }
-    // The index ignores only the case of Latin letters, so the usual spellings of other scripts are looked up too.
-    let lower = typed.to_lowercase();
-    let capitalized: String = (lower.chars().take(1).flat_map(char::to_uppercase))
-        .chain(lower.chars().skip(1))
-        .collect();
+    let wanted = without_case(typed);
     let mut found = BTreeSet::new();
-    for spelling in [&lower, &capitalized, &typed.to_uppercase()] {
-        let [from, to] = [0, u64::MAX].map(|user| look_alikes::key(UserId(user), spelling).encode(read.space));
-        let similar = read.view.scan(&from, &to, false, COMPARED_MAX + 1)?;
-        if similar.len() > COMPARED_MAX {
-            return Ok(None);
-        }
-        for (key, _) in similar {
-            let user = at::LookAlike::decode(&key)?.user;
-            if read.name_of(user)?.is_some_and(|name| name.to_lowercase() == lower) {
-                found.insert(user);
-            }
-        }
+    for spelling in stored_spellings(read, typed)? {
+        // A former name also leads to its user, but only in its exact case.
+        found.extend(
+            read.user_named(&spelling)?
+                .filter(|user| without_case(&user.name) == wanted)
+                .map(|user| user.id),
+        );
     }
     Ok(found.first().copied().filter(|_| found.len() == 1))
+}
+
+/// Returns the spellings of `typed` in any letter case with which some name begins. It extends them letter by letter, so
+/// the work does not grow with the number of users.
+fn stored_spellings<V: View + ?Sized>(read: &Reader<'_, V>, typed: &str) -> Result<Vec<String>, Fatal> {
+    let mut spellings = vec![String::new()];
+    let mut lookups = 0;
+    for letter in typed.chars() {
+        let mut longer = Vec::new();
+        for start in &spellings {
+            for case in cases(letter) {
+                lookups += 1;
+                if lookups > LOOKUPS_MAX {
+                    return Ok(Vec::new());
+                }
+                let name = format!("{start}{case}");
+                let from = at::UserName { name: &name }.encode(read.space);
+                // UTF-8 never has the byte 0xff.
+                let to = [&from[..], &[0xff]].concat();
+                if !read.view.scan(&from, &to, false, 1)?.is_empty() {
+                    longer.push(name);
+                }
+            }
+        }
+        spellings = longer;
+    }
+    Ok(spellings)
+}
+
+fn cases(letter: char) -> BTreeSet<String> {
+    match IRREGULAR_CASES.iter().find(|forms| forms.contains(&letter)) {
+        Some(forms) => forms.iter().map(char::to_string).collect(),
+        None => BTreeSet::from([
+            letter.to_string(),
+            letter.to_lowercase().collect(),
+            letter.to_uppercase().collect(),
+        ]),
+    }
+}
+
+fn without_case(name: &str) -> String {
+    let regular = |letter| {
+        let forms = IRREGULAR_CASES.iter().find(|forms| forms.contains(&letter));
+        forms.map_or(letter, |forms| forms[0])
+    };
+    name.chars().map(regular).flat_map(char::to_lowercase).collect()
 }
