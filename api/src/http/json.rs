@@ -79,7 +79,8 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for OnlyObject<T> {
     }
 }
 
-/// A merge patch (RFC 7396) for a user. Omitted fields are unchanged, and null removes a value.
+/// A merge patch (RFC 7396) for a user. Omitted fields are unchanged. Null removes a value or restores its default,
+/// but is refused for `user`.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[schemars(extend("x-merge-patch" = true))]

@@ -111,8 +111,8 @@ impl Writer {
             if rule == BodyKind::MergePatch {
                 body["content"]["application/merge-patch+json"] = content;
                 body["description"] =
-                    "The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value, \
-                     and attributes merge recursively."
+                    "The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value \
+                     or restores its default, and attributes merge recursively."
                         .into();
             }
             written["requestBody"] = body;

@@ -28,27 +28,29 @@ pub(super) fn routes(table: Table) -> Table {
                 wire::LIST_DELETIONS,
                 "List the deleted rooms and users that can still be restored",
             )
+            .description("For admins and root.")
             .errors(&[Code::Forbidden])
             .list(),
             list,
         )
         .add(
             Operation::new(wire::UNDELETE, "Bring a deleted room or user back")
+                .description("For admins and root.")
                 .segment::<wire::schema::Rev>("deletion", "The deletion's number, as `GET /v1/deletions` lists it.")
                 .optional_body()
                 .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict]),
             undelete,
         )
         .add(
-            Operation::new(wire::GET_UNDO, "Show how long a deletion can be undone").errors(&[Code::Forbidden]),
+            Operation::new(wire::GET_UNDO, "Show how long a deletion can be undone")
+                .description("For admins and root.")
+                .errors(&[Code::Forbidden]),
             get,
         )
         .add(
-            Operation::new(wire::SET_UNDO, "Set how long a deletion can be undone").errors(&[
-                Code::Forbidden,
-                Code::Conflict,
-                Code::Invalid,
-            ]),
+            Operation::new(wire::SET_UNDO, "Set how long a deletion can be undone")
+                .description("For admins and root.")
+                .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid]),
             put,
         )
 }

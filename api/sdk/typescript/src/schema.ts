@@ -30,7 +30,7 @@ export interface paths {
         };
         /**
          * Show the progress of a backup's integrity check
-         * @description Ask the node that started the backup. Do not rely on a downloaded backup until its check has finished.
+         * @description For root. Ask the node that started the backup. Do not rely on a downloaded backup until its check has finished.
          */
         get: operations["getBackupCheck"];
         put?: never;
@@ -50,7 +50,7 @@ export interface paths {
         };
         /**
          * Download a piece of a backup
-         * @description Ask the node that started the backup. Pieces can be requested repeatedly and in any order.
+         * @description For root. Ask the node that started the backup. Pieces can be requested repeatedly and in any order.
          */
         get: operations["getBackupPiece"];
         put?: never;
@@ -108,7 +108,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the checks that messages must pass */
+        /**
+         * List the checks that messages must pass
+         * @description For admins and root.
+         */
         get: operations["listChecks"];
         put?: never;
         post?: never;
@@ -132,7 +135,10 @@ export interface paths {
          */
         put: operations["putCheck"];
         post?: never;
-        /** Delete a check */
+        /**
+         * Delete a check
+         * @description For admins and root.
+         */
         delete: operations["deleteCheck"];
         options?: never;
         head?: never;
@@ -220,7 +226,7 @@ export interface paths {
         };
         /**
          * List the problems of the cluster
-         * @description The node runs the checks of `quorate doctor` on all nodes. The findings are in English.
+         * @description For admins and root. The node runs the checks of `quorate doctor` on all nodes. The findings are in English.
          */
         get: operations["examineCluster"];
         put?: never;
@@ -290,7 +296,7 @@ export interface paths {
         put?: never;
         /**
          * Start adding or replacing a node
-         * @description `GET /v1/cluster` shows the progress.
+         * @description For admins and root. `GET /v1/cluster` shows the progress.
          */
         post: operations["addNode"];
         delete?: never;
@@ -309,7 +315,10 @@ export interface paths {
         get?: never;
         put?: never;
         post?: never;
-        /** Remove a node */
+        /**
+         * Remove a node
+         * @description For admins and root.
+         */
         delete: operations["removeNode"];
         options?: never;
         head?: never;
@@ -327,7 +336,7 @@ export interface paths {
         put?: never;
         /**
          * Start promoting a read replica to a voting member
-         * @description Refused unless the replica is up to date, has all uploaded files and has a short round-trip time to the leader.
+         * @description For admins and root. Refused unless the replica is up to date, has all uploaded files and has a short round-trip time to the leader.
          */
         post: operations["promoteReplica"];
         delete?: never;
@@ -347,7 +356,7 @@ export interface paths {
         put?: never;
         /**
          * Start replacing a node's data with a healthy copy
-         * @description The node stops serving its own data, and gets a copy from the leader or from the node in `from`.
+         * @description For admins and root. The node stops serving its own data, and gets a copy from the leader or from the node in `from`.
          */
         post: operations["refillNode"];
         delete?: never;
@@ -367,7 +376,7 @@ export interface paths {
         put?: never;
         /**
          * Choose the nodes that should lead
-         * @description Leadership moves to one of these nodes once that node is healthy. The response does not wait for the move.
+         * @description For admins and root. Leadership moves to one of these nodes once that node is healthy. The response does not wait for the move.
          */
         post: operations["preferLeaders"];
         delete?: never;
@@ -387,7 +396,7 @@ export interface paths {
         put?: never;
         /**
          * Start adding or replacing a read replica
-         * @description A read replica serves clients like any other node, but never votes. To replace an existing replica, give its id in `replaces`.
+         * @description For admins and root. A read replica serves clients like any other node, but never votes. To replace an existing replica, give its id in `replaces`.
          */
         post: operations["addReplica"];
         delete?: never;
@@ -425,7 +434,10 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Start a snapshot on the node that receives the request */
+        /**
+         * Start a snapshot on the node that receives the request
+         * @description For admins and root.
+         */
         post: operations["takeSnapshot"];
         delete?: never;
         options?: never;
@@ -444,7 +456,7 @@ export interface paths {
         put?: never;
         /**
          * Transfer leadership
-         * @description The node in `to` becomes the leader. Without `to`, another voting node is chosen. Responds once that node leads.
+         * @description For admins and root. The node in `to` becomes the leader. Without `to`, another voting node is chosen. Responds once that node leads.
          */
         post: operations["transferLeadership"];
         delete?: never;
@@ -462,7 +474,7 @@ export interface paths {
         };
         /**
          * Compare the states of all nodes
-         * @description Each node hashes its whole state at the same log entry. Hashing a large state can take longer than the default time-out.
+         * @description For admins and root. Each node hashes its whole state at the same log entry. Hashing a large state can take longer than the default time-out.
          */
         get: operations["verifyCluster"];
         put?: never;
@@ -480,7 +492,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the consumer groups */
+        /**
+         * List the consumer groups
+         * @description For admins and services.
+         */
         get: operations["listGroups"];
         put?: never;
         post?: never;
@@ -497,7 +512,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Read a group's settings and progress */
+        /**
+         * Read a group's settings and progress
+         * @description For admins and services, and for the bot that owns the group.
+         */
         get: operations["getGroup"];
         /**
          * Create a group, or replace its settings
@@ -505,7 +523,10 @@ export interface paths {
          */
         put: operations["putGroup"];
         post?: never;
-        /** Delete a group */
+        /**
+         * Delete a group
+         * @description For admins and services, and for the bot that owns the group.
+         */
         delete: operations["deleteGroup"];
         options?: never;
         head?: never;
@@ -523,7 +544,7 @@ export interface paths {
         put?: never;
         /**
          * Acknowledge deliveries
-         * @description Safe to repeat. `X-Quorate-Late` counts the deliveries that were no longer waiting for an acknowledgement.
+         * @description For admins and services, and for the bot that owns the group. Safe to repeat. `X-Quorate-Late` counts the deliveries that were no longer waiting for an acknowledgement.
          */
         post: operations["ack"];
         delete?: never;
@@ -539,7 +560,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List dead letters: changes whose delivery failed too often */
+        /**
+         * List dead letters: changes whose delivery failed too often
+         * @description For admins and services, and for the bot that owns the group.
+         */
         get: operations["listDeadLetters"];
         put?: never;
         post?: never;
@@ -560,7 +584,7 @@ export interface paths {
         put?: never;
         /**
          * Deliver dead letters again
-         * @description Without `positions`, requeues the oldest 1,000. Requeues fewer if the group would otherwise exceed its limit of pending changes.
+         * @description For admins and services, and for the bot that owns the group. Without `positions`, requeues the oldest 1,000. Requeues fewer if the group would otherwise exceed its limit of pending changes.
          */
         post: operations["requeue"];
         delete?: never;
@@ -580,7 +604,7 @@ export interface paths {
         put?: never;
         /**
          * Ask for more time to acknowledge deliveries
-         * @description Safe to repeat. The extension also applies to this consumer's other deliveries from the same rooms.
+         * @description For admins and services, and for the bot that owns the group. Safe to repeat. The extension also applies to this consumer's other deliveries from the same rooms.
          */
         post: operations["extendDeliveries"];
         delete?: never;
@@ -600,7 +624,7 @@ export interface paths {
         put?: never;
         /**
          * Return deliveries for a retry
-         * @description Safe to repeat. To keep each room's order, the deliveries that followed in the same room are retried too.
+         * @description For admins and services, and for the bot that owns the group. Safe to repeat. To keep each room's order, the deliveries that followed in the same room are retried too.
          */
         post: operations["nack"];
         delete?: never;
@@ -620,7 +644,7 @@ export interface paths {
         put?: never;
         /**
          * Take the next changes of a group
-         * @description A retry with the same `Idempotency-Key` gets the same deliveries, as long as they still wait for an acknowledgement.
+         * @description For admins and services, and for the bot that owns the group. A retry with the same `Idempotency-Key` gets the same deliveries, as long as they still wait for an acknowledgement.
          */
         post: operations["nextDeliveries"];
         delete?: never;
@@ -636,7 +660,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the deleted rooms and users that can still be restored */
+        /**
+         * List the deleted rooms and users that can still be restored
+         * @description For admins and root.
+         */
         get: operations["listDeletions"];
         put?: never;
         post?: never;
@@ -655,7 +682,10 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Bring a deleted room or user back */
+        /**
+         * Bring a deleted room or user back
+         * @description For admins and root.
+         */
         post: operations["undelete"];
         delete?: never;
         options?: never;
@@ -748,7 +778,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the users whose data is being erased or has been erased */
+        /**
+         * List the users whose data is being erased or has been erased
+         * @description For admins and root.
+         */
         get: operations["listErasures"];
         put?: never;
         post?: never;
@@ -846,7 +879,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Read a hook's settings and progress */
+        /**
+         * Read a hook's settings and progress
+         * @description For admins and services, and for the user who made the hook.
+         */
         get: operations["getHook"];
         /**
          * Create or update a hook that posts changes to a URL
@@ -854,7 +890,10 @@ export interface paths {
          */
         put: operations["putHook"];
         post?: never;
-        /** Delete a hook */
+        /**
+         * Delete a hook
+         * @description For admins and services, and for the user who made the hook.
+         */
         delete: operations["deleteHook"];
         options?: never;
         head?: never;
@@ -868,7 +907,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List a hook's deliveries */
+        /**
+         * List a hook's deliveries
+         * @description For admins and services, and for the user who made the hook.
+         */
         get: operations["listHookDeliveries"];
         put?: never;
         post?: never;
@@ -889,7 +931,7 @@ export interface paths {
         put?: never;
         /**
          * Send a change again
-         * @description If the delivery is still pending, its next attempt is made without further delay.
+         * @description For admins and services, and for the user who made the hook. If the delivery is still pending, its next attempt is made without further delay.
          */
         post: operations["retryHookDelivery"];
         delete?: never;
@@ -1255,7 +1297,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the application services */
+        /**
+         * List the application services
+         * @description For admins and root.
+         */
         get: operations["listAppServices"];
         put?: never;
         post?: never;
@@ -1931,7 +1976,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the mobile apps that have push credentials */
+        /**
+         * List the mobile apps that have push credentials
+         * @description For admins and root.
+         */
         get: operations["listPushApps"];
         put?: never;
         post?: never;
@@ -1955,7 +2003,10 @@ export interface paths {
          */
         put: operations["putPushApp"];
         post?: never;
-        /** Delete the credentials of an app */
+        /**
+         * Delete the credentials of an app
+         * @description For admins and root.
+         */
         delete: operations["deletePushApp"];
         options?: never;
         head?: never;
@@ -1971,7 +2022,10 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Send a test notification to a phone */
+        /**
+         * Send a test notification to a phone
+         * @description For admins and root.
+         */
         post: operations["testPushApp"];
         delete?: never;
         options?: never;
@@ -2025,7 +2079,7 @@ export interface paths {
         };
         /**
          * List a collection
-         * @description Sorted by key. Each page is read from one consistent state.
+         * @description For admins and services. Sorted by key. Each page is read from one consistent state.
          */
         get: operations["listRecords"];
         put?: never;
@@ -2043,7 +2097,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Read a record */
+        /**
+         * Read a record
+         * @description For admins and services.
+         */
         get: operations["getRecord"];
         /**
          * Create or replace a record
@@ -2051,7 +2108,10 @@ export interface paths {
          */
         put: operations["putRecord"];
         post?: never;
-        /** Delete a record */
+        /**
+         * Delete a record
+         * @description For admins and services.
+         */
         delete: operations["deleteRecord"];
         options?: never;
         head?: never;
@@ -2088,7 +2148,10 @@ export interface paths {
         get?: never;
         put?: never;
         post?: never;
-        /** Close a report */
+        /**
+         * Close a report
+         * @description For admins and root.
+         */
         delete: operations["closeReport"];
         options?: never;
         head?: never;
@@ -3025,7 +3088,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the services in the service registry */
+        /**
+         * List the services in the service registry
+         * @description For admins and services.
+         */
         get: operations["listServices"];
         put?: never;
         post?: never;
@@ -3044,7 +3110,7 @@ export interface paths {
         };
         /**
          * Find the instances of a service
-         * @description For an unknown service, the list is empty. If the request waits for a change, a heartbeat that changes nothing does not end the wait.
+         * @description For admins and services. For an unknown service, the list is empty. If the request waits for a change, a heartbeat that changes nothing does not end the wait.
          */
         get: operations["getService"];
         put?: never;
@@ -3069,7 +3135,10 @@ export interface paths {
          */
         put: operations["putInstance"];
         post?: never;
-        /** Remove an instance */
+        /**
+         * Remove an instance
+         * @description For admins and services.
+         */
         delete: operations["deleteInstance"];
         options?: never;
         head?: never;
@@ -3278,7 +3347,10 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the suspended users */
+        /**
+         * List the suspended users
+         * @description For admins and root.
+         */
         get: operations["listSuspensions"];
         put?: never;
         post?: never;
@@ -3335,9 +3407,15 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Show how long a deletion can be undone */
+        /**
+         * Show how long a deletion can be undone
+         * @description For admins and root.
+         */
         get: operations["getUndo"];
-        /** Set how long a deletion can be undone */
+        /**
+         * Set how long a deletion can be undone
+         * @description For admins and root.
+         */
         put: operations["setUndo"];
         post?: never;
         delete?: never;
@@ -3666,7 +3744,10 @@ export interface paths {
          */
         put: operations["suspendUser"];
         post?: never;
-        /** Lift a suspension */
+        /**
+         * Lift a suspension
+         * @description For admins and root.
+         */
         delete: operations["liftSuspension"];
         options?: never;
         head?: never;
@@ -7023,7 +7104,10 @@ export interface components {
             next_cursor?: string;
             users: components["schemas"]["User"][];
         };
-        /** @description A merge patch (RFC 7396) for a user. Omitted fields are unchanged, and null removes a value. */
+        /**
+         * @description A merge patch (RFC 7396) for a user. Omitted fields are unchanged. Null removes a value or restores its default,
+         *     but is refused for `user`.
+         */
         UserPatch: {
             attributes?: components["schemas"]["Attributes"] | null;
             avatar?: components["schemas"]["Avatar"] | null;
@@ -10503,7 +10587,7 @@ export interface operations {
             path?: never;
             cookie?: never;
         };
-        /** @description The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value, and attributes merge recursively. */
+        /** @description The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value or restores its default, and attributes merge recursively. */
         requestBody: {
             content: {
                 "application/json": components["schemas"]["PolicyPatch"];
@@ -11109,7 +11193,7 @@ export interface operations {
             };
             cookie?: never;
         };
-        /** @description The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value, and attributes merge recursively. */
+        /** @description The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value or restores its default, and attributes merge recursively. */
         requestBody: {
             content: {
                 "application/json": components["schemas"]["RoomPatch"];
@@ -11901,7 +11985,7 @@ export interface operations {
             };
             cookie?: never;
         };
-        /** @description The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value, and attributes merge recursively. */
+        /** @description The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value or restores its default, and attributes merge recursively. */
         requestBody: {
             content: {
                 "application/json": components["schemas"]["MessageEdit"];
@@ -13569,7 +13653,7 @@ export interface operations {
             };
             cookie?: never;
         };
-        /** @description The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value, and attributes merge recursively. */
+        /** @description The body is a JSON merge patch (RFC 7396): omitted fields are kept, null removes a value or restores its default, and attributes merge recursively. */
         requestBody: {
             content: {
                 "application/json": components["schemas"]["UserPatch"];

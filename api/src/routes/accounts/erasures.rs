@@ -35,6 +35,7 @@ pub(super) fn routes(table: Table) -> Table {
             wire::LIST_ERASURES,
             "List the users whose data is being erased or has been erased",
         )
+        .description("For admins and root.")
         .errors(&[Code::Forbidden])
         .list()
         .query(&[ID, USER]),

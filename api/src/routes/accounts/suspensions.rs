@@ -28,11 +28,14 @@ pub(super) fn routes(table: Table) -> Table {
             put,
         )
         .add(
-            Operation::new(wire::LIFT_SUSPENSION, "Lift a suspension").errors(&[Code::Forbidden, Code::Conflict]),
+            Operation::new(wire::LIFT_SUSPENSION, "Lift a suspension")
+                .description("For admins and root.")
+                .errors(&[Code::Forbidden, Code::Conflict]),
             delete,
         )
         .add(
             Operation::new(wire::LIST_SUSPENSIONS, "List the suspended users")
+                .description("For admins and root.")
                 .errors(&[Code::Forbidden])
                 .list(),
             list,

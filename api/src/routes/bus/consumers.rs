@@ -38,6 +38,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Consumer groups")
         .add(
             Operation::new(wire::LIST_GROUPS, "List the consumer groups")
+                .description("For admins and services.")
                 .list()
                 .errors(&[Code::Forbidden]),
             list,
@@ -57,11 +58,15 @@ pub(super) fn routes(table: Table) -> Table {
             put,
         )
         .add(
-            of_group(Operation::new(wire::GET_GROUP, "Read a group's settings and progress")).volatile_entity(),
+            of_group(Operation::new(wire::GET_GROUP, "Read a group's settings and progress"))
+                .description("For admins and services, and for the bot that owns the group.")
+                .volatile_entity(),
             get,
         )
         .add(
-            of_group(Operation::new(wire::DELETE_GROUP, "Delete a group")).errors(&[Code::Conflict]),
+            of_group(Operation::new(wire::DELETE_GROUP, "Delete a group"))
+                .description("For admins and services, and for the bot that owns the group.")
+                .errors(&[Code::Conflict]),
             delete,
         )
         .add(
@@ -70,8 +75,8 @@ pub(super) fn routes(table: Table) -> Table {
                 "Take the next changes of a group",
             ))
             .description(
-                "A retry with the same `Idempotency-Key` gets the same deliveries, as long as they still wait \
-                 for an acknowledgement.",
+                "For admins and services, and for the bot that owns the group. A retry with the same \
+                 `Idempotency-Key` gets the same deliveries, as long as they still wait for an acknowledgement.",
             )
             .without_idempotency_key()
             .optional_body()
@@ -82,8 +87,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             of_deliveries(Operation::new(wire::ACK, "Acknowledge deliveries"))
                 .description(
-                    "Safe to repeat. `X-Quorate-Late` counts the deliveries that were no longer waiting for an \
-                     acknowledgement.",
+                    "For admins and services, and for the bot that owns the group. Safe to repeat. `X-Quorate-Late` \
+                     counts the deliveries that were no longer waiting for an acknowledgement.",
                 )
                 .without_idempotency_key()
                 .no_content_with(X_LATE),
@@ -95,7 +100,8 @@ pub(super) fn routes(table: Table) -> Table {
                 "Ask for more time to acknowledge deliveries",
             ))
             .description(
-                "Safe to repeat. The extension also applies to this consumer's other deliveries from the same rooms.",
+                "For admins and services, and for the bot that owns the group. Safe to repeat. The extension also \
+                 applies to this consumer's other deliveries from the same rooms.",
             )
             .without_idempotency_key(),
             deliveries::extend,
@@ -103,8 +109,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             of_deliveries(Operation::new(wire::NACK, "Return deliveries for a retry"))
                 .description(
-                    "Safe to repeat. To keep each room's order, the deliveries that followed in the same room are \
-                     retried too.",
+                    "For admins and services, and for the bot that owns the group. Safe to repeat. To keep each \
+                     room's order, the deliveries that followed in the same room are retried too.",
                 )
                 .without_idempotency_key(),
             deliveries::nack,
@@ -114,14 +120,15 @@ pub(super) fn routes(table: Table) -> Table {
                 wire::LIST_DEAD_LETTERS,
                 "List dead letters: changes whose delivery failed too often",
             ))
+            .description("For admins and services, and for the bot that owns the group.")
             .list(),
             dead,
         )
         .add(
             of_deliveries(Operation::new(wire::REQUEUE, "Deliver dead letters again"))
                 .description(
-                    "Without `positions`, requeues the oldest 1,000. Requeues fewer if the group would otherwise \
-                     exceed its limit of pending changes.",
+                    "For admins and services, and for the bot that owns the group. Without `positions`, requeues the \
+                     oldest 1,000. Requeues fewer if the group would otherwise exceed its limit of pending changes.",
                 )
                 .optional_body(),
             requeue,

@@ -59,22 +59,30 @@ pub(super) fn routes(table: Table) -> Table {
             put,
         )
         .add(
-            of_hook(Operation::new(wire::GET_HOOK, "Read a hook's settings and progress")).volatile_entity(),
+            of_hook(Operation::new(wire::GET_HOOK, "Read a hook's settings and progress"))
+                .description("For admins and services, and for the user who made the hook.")
+                .volatile_entity(),
             get,
         )
         .add(
-            of_hook(Operation::new(wire::DELETE_HOOK, "Delete a hook")).errors(&[Code::Conflict]),
+            of_hook(Operation::new(wire::DELETE_HOOK, "Delete a hook"))
+                .description("For admins and services, and for the user who made the hook.")
+                .errors(&[Code::Conflict]),
             delete,
         )
         .add(
             of_hook(Operation::new(wire::LIST_HOOK_DELIVERIES, "List a hook's deliveries"))
+                .description("For admins and services, and for the user who made the hook.")
                 .list()
                 .query(&[STATE]),
             deliveries,
         )
         .add(
             of_hook(Operation::new(wire::RETRY_HOOK_DELIVERY, "Send a change again"))
-                .description("If the delivery is still pending, its next attempt is made without further delay.")
+                .description(
+                    "For admins and services, and for the user who made the hook. If the delivery is still pending, \
+                     its next attempt is made without further delay.",
+                )
                 .segment::<wire::schema::Position>("id", "The delivery's id, which is the position of its change.")
                 .errors(&[Code::Conflict]),
             retry,

@@ -50,18 +50,21 @@ pub(super) fn routes(table: Table) -> Table {
             put,
         )
         .add(
-            in_collection(Operation::new(wire::GET_RECORD, "Read a record")).entity(),
+            in_collection(Operation::new(wire::GET_RECORD, "Read a record"))
+                .description("For admins and services.")
+                .entity(),
             get,
         )
         .add(
             in_collection(Operation::new(wire::DELETE_RECORD, "Delete a record"))
+                .description("For admins and services.")
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),
             delete,
         )
         .add(
             in_collection(Operation::new(wire::LIST_RECORDS, "List a collection"))
-                .description("Sorted by key. Each page is read from one consistent state.")
+                .description("For admins and services. Sorted by key. Each page is read from one consistent state.")
                 .query(&[PREFIX])
                 .list(),
             list,

@@ -61,6 +61,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             named(Operation::new(wire::DELETE_INSTANCE, "Remove an instance"))
+                .description("For admins and services.")
                 .errors(&[Code::Conflict])
                 .also_in_transactions(),
             delete,
@@ -68,14 +69,15 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             named(Operation::new(wire::GET_SERVICE, "Find the instances of a service"))
                 .description(
-                    "For an unknown service, the list is empty. If the request waits for a change, a heartbeat that \
-                     changes nothing does not end the wait.",
+                    "For admins and services. For an unknown service, the list is empty. If the request waits for a \
+                     change, a heartbeat that changes nothing does not end the wait.",
                 )
                 .query(&[HEALTHY, POSITION, WAIT_MS]),
             get,
         )
         .add(
             Operation::new(wire::LIST_SERVICES, "List the services in the service registry")
+                .description("For admins and services.")
                 .list()
                 .errors(&[Code::Forbidden]),
             list,

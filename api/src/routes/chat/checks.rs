@@ -36,9 +36,14 @@ pub(super) fn routes(table: Table) -> Table {
             .volatile_entity(),
             put,
         )
-        .add(of_check(Operation::new(wire::DELETE_CHECK, "Delete a check")), delete)
         .add(
-            Operation::new(wire::LIST_CHECKS, "List the checks that messages must pass").errors(&[Code::Forbidden]),
+            of_check(Operation::new(wire::DELETE_CHECK, "Delete a check")).description("For admins and root."),
+            delete,
+        )
+        .add(
+            Operation::new(wire::LIST_CHECKS, "List the checks that messages must pass")
+                .description("For admins and root.")
+                .errors(&[Code::Forbidden]),
             list,
         )
 }

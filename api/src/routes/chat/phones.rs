@@ -39,11 +39,13 @@ pub(super) fn routes(table: Table) -> Table {
                 wire::DELETE_PUSH_APP,
                 "Delete the credentials of an app",
             ))
+            .description("For admins and root.")
             .errors(&[Code::Conflict]),
             delete,
         )
         .add(
             Operation::new(wire::LIST_PUSH_APPS, "List the mobile apps that have push credentials")
+                .description("For admins and root.")
                 .errors(&[Code::Forbidden]),
             list,
         )
@@ -51,7 +53,8 @@ pub(super) fn routes(table: Table) -> Table {
             of_app(Operation::ephemeral(
                 wire::TEST_PUSH_APP,
                 "Send a test notification to a phone",
-            )),
+            ))
+            .description("For admins and root."),
             try_out,
         )
 }

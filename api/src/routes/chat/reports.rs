@@ -39,6 +39,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::CLOSE_REPORT, "Close a report")
+                .description("For admins and root.")
                 .segment::<wire::schema::Rev>("report", "The number of the report.")
                 .errors(&[Code::Forbidden, Code::Conflict])
                 .also_in_transactions(),

@@ -48,7 +48,9 @@ pub(super) fn routes(table: Table) -> Table {
             async |call: Call| write(call, None, BridgeOptions::default()).await,
         )
         .add(
-            Operation::new(wire::LIST_APP_SERVICES, "List the application services").errors(&[Code::Forbidden]),
+            Operation::new(wire::LIST_APP_SERVICES, "List the application services")
+                .description("For admins and root.")
+                .errors(&[Code::Forbidden]),
             list,
         )
 }

@@ -45,8 +45,8 @@ pub(super) fn routes(table: Table) -> Table {
                 "Show the progress of a backup's integrity check",
             )
             .description(
-                "Ask the node that started the backup. Do not rely on a downloaded backup until its check has \
-                 finished.",
+                "For root. Ask the node that started the backup. Do not rely on a downloaded backup until its check \
+                 has finished.",
             )
             .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
             .without_min_position()
@@ -56,7 +56,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::GET_BACKUP_PIECE, "Download a piece of a backup")
                 .description(
-                    "Ask the node that started the backup. Pieces can be requested repeatedly and in any order.",
+                    "For root. Ask the node that started the backup. Pieces can be requested repeatedly and in any \
+                     order.",
                 )
                 .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
                 .segment::<wire::schema::Seq>("piece", "The piece's number, from 1.")

@@ -18,7 +18,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Cluster")
         .add(
             Operation::new(wire::ADD_NODE, "Start adding or replacing a node")
-                .description("`GET /v1/cluster` shows the progress.")
+                .description("For admins and root. `GET /v1/cluster` shows the progress.")
                 .admin()
                 .responds(202),
             add,
@@ -26,8 +26,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::ADD_REPLICA, "Start adding or replacing a read replica")
                 .description(
-                    "A read replica serves clients like any other node, but never votes. To replace an existing \
-                     replica, give its id in `replaces`.",
+                    "For admins and root. A read replica serves clients like any other node, but never votes. To \
+                     replace an existing replica, give its id in `replaces`.",
                 )
                 .admin()
                 .responds(202),
@@ -39,8 +39,8 @@ pub(super) fn routes(table: Table) -> Table {
                 "Start promoting a read replica to a voting member",
             )
             .description(
-                "Refused unless the replica is up to date, has all uploaded files and has a short round-trip \
-                 time to the leader.",
+                "For admins and root. Refused unless the replica is up to date, has all uploaded files and has a \
+                 short round-trip time to the leader.",
             )
             .optional_body()
             .admin()
@@ -50,7 +50,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::REFILL_NODE, "Start replacing a node's data with a healthy copy")
                 .description(
-                    "The node stops serving its own data, and gets a copy from the leader or from the node in `from`.",
+                    "For admins and root. The node stops serving its own data, and gets a copy from the leader or \
+                     from the node in `from`.",
                 )
                 .optional_body()
                 .admin()
@@ -71,7 +72,12 @@ pub(super) fn routes(table: Table) -> Table {
             .without_redirect(),
             skip,
         )
-        .add(Operation::new(wire::REMOVE_NODE, "Remove a node").admin(), remove)
+        .add(
+            Operation::new(wire::REMOVE_NODE, "Remove a node")
+                .description("For admins and root.")
+                .admin(),
+            remove,
+        )
 }
 
 /// Starts adding a node and returns 202, because the new node still has to catch up. `GET /v1/cluster` shows the

@@ -49,7 +49,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::TRANSFER_LEADERSHIP, "Transfer leadership")
                 .description(
-                    "The node in `to` becomes the leader. Without `to`, another voting node is \
+                    "For admins and root. The node in `to` becomes the leader. Without `to`, another voting node is \
                      chosen. Responds once that node leads.",
                 )
                 .optional_body()
@@ -59,8 +59,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::PREFER_LEADERS, "Choose the nodes that should lead")
                 .description(
-                    "Leadership moves to one of these nodes once that node is healthy. The response does not wait \
-                     for the move.",
+                    "For admins and root. Leadership moves to one of these nodes once that node is healthy. The \
+                     response does not wait for the move.",
                 )
                 .admin(),
             prefer,
@@ -70,6 +70,7 @@ pub(super) fn routes(table: Table) -> Table {
                 wire::TAKE_SNAPSHOT,
                 "Start a snapshot on the node that receives the request",
             )
+            .description("For admins and root.")
             .optional_body()
             .admin()
             .without_redirect()
@@ -80,8 +81,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::VERIFY_CLUSTER, "Compare the states of all nodes")
                 .description(
-                    "Each node hashes its whole state at the same log entry. Hashing a large state can take \
-                     longer than the default time-out.",
+                    "For admins and root. Each node hashes its whole state at the same log entry. Hashing a large \
+                     state can take longer than the default time-out.",
                 )
                 .query(&[SINCE])
                 .without_min_position()
@@ -90,7 +91,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(EXAMINE_CLUSTER, "List the problems of the cluster")
-                .description("The node runs the checks of `quorate doctor` on all nodes. The findings are in English.")
+                .description(
+                    "For admins and root. The node runs the checks of `quorate doctor` on all nodes. The findings are \
+                     in English.",
+                )
                 .without_min_position()
                 .admin(),
             doctor,
