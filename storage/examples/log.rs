@@ -14,7 +14,11 @@ const WARM_UP: u64 = 200;
 const ENTRIES: u64 = 8000;
 
 fn main() {
-    let dir = std::env::args_os().nth(1).expect("give a directory");
+    let argument = std::env::args_os().nth(1);
+    let Some(dir) = argument.filter(|dir| !dir.as_encoded_bytes().starts_with(b"-")) else {
+        eprintln!("Usage: log DIR\nMeasures how long an append takes in a new log below DIR.");
+        std::process::exit(2);
+    };
     println!("format  bytes  mean µs  p50  p99  p99.9  CPU µs");
     for (format, format_1) in [("1", true), ("2", false)] {
         for bytes in [300, 20_000] {
