@@ -142,14 +142,16 @@ async fn a_sign_in_forgives_what_is_unambiguous() {
     let node = Node::with_fixtures().await;
     patch(&node, "ann", json!({"password": "tea", "email": "ann@example.com"})).await;
     let (longest, longest_upper) = ("i".repeat(128), "I".repeat(128));
+    let similar = format!("{}x", "I".repeat(127));
     for user in [
         "Bob",
         "Иван",
         "ИванПетров",
         "Νίκος.Παπάς",
-        "Aydınİpek",
+        "İpekIşık",
         "José-Émile",
         &longest,
+        &similar,
     ] {
         node.post("/v1/users", json!({"user": user, "password": "tea"}))
             .await
@@ -162,8 +164,8 @@ async fn a_sign_in_forgives_what_is_unambiguous() {
         ("иванпетров", Some("ИванПетров")),
         ("ИВАНП", None),
         ("ΝΊΚΟΣ.ΠΑΠΆΣ", Some("Νίκος.Παπάς")),
-        ("aydınipek", Some("Aydınİpek")),
-        ("AYDINIPEK", Some("Aydınİpek")),
+        ("ipekışık", Some("İpekIşık")),
+        ("IPEKIŞIK", Some("İpekIşık")),
         ("josé-émile", Some("José-Émile")),
         (&longest_upper, Some(&longest)),
         ("Bob", Some("Bob")),

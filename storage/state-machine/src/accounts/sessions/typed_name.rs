@@ -7,7 +7,7 @@ use crate::accounts::proofs::{Credentials, GetCredentials};
 use crate::engine::prelude::*;
 use crate::limits::NAME_BYTES_MAX;
 
-/// Enough for the longest name if no other name is similar. With more lookups, only the exact name signs in.
+/// Each lookup finds another name that begins like the typed one. With more of them, only the exact name signs in.
 const LOOKUPS_MAX: usize = 4 * NAME_BYTES_MAX;
 /// Letters whose other case depends on the language (Turkish) or on their place in a word (Greek).
 const IRREGULAR_CASES: [&[char]; 2] = [&['i', 'I', 'ı', 'İ'], &['σ', 'ς', 'Σ']];
@@ -46,42 +46,49 @@ fn by_name<V: View + ?Sized>(read: &Reader<'_, V>, typed: &str) -> Result<Option
     if let Some(user) = read.user_named(typed)? {
         return Ok(Some(user.id));
     }
-    let wanted = without_case(typed);
     let mut found = BTreeSet::new();
     for spelling in stored_spellings(read, typed)? {
         // A former name also leads to its user, but only in its exact case.
         found.extend(
             read.user_named(&spelling)?
-                .filter(|user| without_case(&user.name) == wanted)
+                .filter(|user| user.name == spelling)
                 .map(|user| user.id),
         );
     }
     Ok(found.first().copied().filter(|_| found.len() == 1))
 }
 
-/// Returns the spellings of `typed` in any letter case with which some name begins. It extends them letter by letter, so
-/// the work does not grow with the number of users.
+/// Returns the spellings of `typed` in any letter case with which some name begins. It tries their beginnings in the order
+/// of the keys, and skips the names between them. So the work does not grow with the number of users.
 fn stored_spellings<V: View + ?Sized>(read: &Reader<'_, V>, typed: &str) -> Result<Vec<String>, Fatal> {
-    let mut spellings = vec![String::new()];
+    let end = KeyGroup::all::<at::UserName>().range(read.space).end;
+    let mut spellings = Vec::new();
+    // Each beginning has the letters that must follow it. The smallest beginning is last.
+    let mut beginnings = vec![(String::new(), typed.chars())];
+    let mut next_key = Vec::new();
     let mut lookups = 0;
-    for letter in typed.chars() {
-        let mut longer = Vec::new();
-        for start in &spellings {
-            for case in cases(letter) {
-                lookups += 1;
-                if lookups > LOOKUPS_MAX {
-                    return Ok(Vec::new());
-                }
-                let name = format!("{start}{case}");
-                let from = at::UserName { name: &name }.encode(read.space);
-                // UTF-8 never has the byte 0xff.
-                let to = [&from[..], &[0xff]].concat();
-                if !read.view.scan(&from, &to, false, 1)?.is_empty() {
-                    longer.push(name);
-                }
+    while let Some((name, mut rest)) = beginnings.pop() {
+        let from = at::UserName { name: &name }.encode(read.space);
+        if next_key < from {
+            lookups += 1;
+            if lookups > LOOKUPS_MAX {
+                return Ok(Vec::new());
+            }
+            match read.view.scan(&from, &end, false, 1)?.pop() {
+                Some((key, _)) => next_key = key,
+                None => break,
             }
         }
-        spellings = longer;
+        if !next_key.starts_with(&from) {
+            continue;
+        }
+        let Some(letter) = rest.next() else {
+            spellings.push(name);
+            continue;
+        };
+        for case in cases(letter).iter().rev() {
+            beginnings.push((format!("{name}{case}"), rest.clone()));
+        }
     }
     Ok(spellings)
 }
@@ -95,12 +102,4 @@ fn cases(letter: char) -> BTreeSet<String> {
             letter.to_uppercase().collect(),
         ]),
     }
-}
-
-fn without_case(name: &str) -> String {
-    let regular = |letter| {
-        let forms = IRREGULAR_CASES.iter().find(|forms| forms.contains(&letter));
-        forms.map_or(letter, |forms| forms[0])
-    };
-    name.chars().map(regular).flat_map(char::to_lowercase).collect()
 }
