@@ -8,10 +8,11 @@ pub(crate) mod scheduled;
 mod until;
 
 use std::io::{BufRead, BufReader, Write};
-use std::net::TcpListener;
+use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
@@ -362,9 +363,8 @@ async fn a_closed_stdout_does_not_abort_a_command() {
     assert_eq!(loft.json().unwrap()["attributes"]["restoring_from"], Value::Null);
 }
 
-/// Starts a fake node and returns its URL. It never responds to writes or to user look-ups, and returns 404 for all
-/// other reads.
-fn silent_node() -> String {
+/// Starts a fake node that has no rooms and answers no other request. Returns its URL and the unanswered connections.
+fn silent_node() -> (String, Receiver<TcpStream>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let problem = json!({"type": "about:blank", "title": "Not found", "status": 404, "detail": "no such room",
@@ -372,20 +372,19 @@ fn silent_node() -> String {
     let problem = problem.to_string();
     let length = problem.len();
     let answer = format!("HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{problem}");
+    let (silent, unanswered) = channel();
     std::thread::spawn(move || {
-        let mut silent = Vec::new();
         for socket in listener.incoming() {
             let socket = socket.unwrap();
             let head = BufReader::new(&socket).lines().map_while(Result::ok);
             let head: Vec<String> = head.take_while(|line| !line.is_empty()).collect();
             match head.first() {
-                Some(first) if first.starts_with("GET /v1/users") => silent.push(socket),
-                Some(first) if first.starts_with("GET ") => (&socket).write_all(answer.as_bytes()).unwrap(),
-                _ => silent.push(socket),
+                Some(first) if first.starts_with("GET /v1/rooms/") => (&socket).write_all(answer.as_bytes()).unwrap(),
+                _ => silent.send(socket).unwrap(),
             }
         }
     });
-    url
+    (url, unanswered)
 }
 
 /// Returns the sender's name and id for each message of the room.
@@ -464,12 +463,13 @@ async fn a_restored_room_admits_only_its_original_members() {
     // Only the owner can read the unpacked files, and they are removed after a signal.
     let work = cluster.folder().join("work");
     std::fs::create_dir(&work).unwrap();
-    let node = silent_node();
+    let (node, unanswered) = silent_node();
     let restore = [&restore[..], &["--work-dir", path_str(&work), "--endpoints", &node]].concat();
     let restoring = cluster.bare_cli(&restore).spawn().unwrap();
+    let waiting = eventually("it waits for the node", WAIT_LIMIT, async || unanswered.try_recv()).await;
+    let _connection = waiting.unwrap();
     let unpacked = || std::fs::read_dir(&work).unwrap().next();
-    let dir = eventually("it unpacks", WAIT_LIMIT, async || unpacked().ok_or("there is nothing")).await;
-    let mode = dir.unwrap().unwrap().metadata().unwrap().permissions().mode();
+    let mode = unpacked().unwrap().unwrap().metadata().unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o700);
     let pid = i32::try_from(restoring.id().unwrap()).unwrap();
     kill(Pid::from_raw(pid), Signal::SIGTERM).unwrap();
