@@ -117,12 +117,13 @@ function* steps(ann, ben, killer) {
   yield [
     "after a reload, the history is there and new messages arrive",
     async () => {
+      // Element saves its sync only every five minutes. If it started in this room, it would preview it as a foreign one.
+      // Its preview drops edits and reactions, and can get a message before its key.
+      await ben.page.goto(new URL("#/home", ben.page.url()).href);
       await ben.page.reload();
-      await ben.message("Ann, again").waitFor();
+      await ben.openRoom("Secret");
+      await ben.message("Ann, again").locator(".mx_ReactionsRowButton").waitFor();
       await send(ann, ben, "Still there?");
-      // Element saves its sync only every five minutes. So it has taken the room for a foreign one, and polls /events
-      // beside /sync. That route carries no keys, so a message could overtake its key. End that, as a join would.
-      await ben.page.evaluate(() => window.mxMatrixClientPeg.get().stopPeeking());
     },
   ];
   yield [
