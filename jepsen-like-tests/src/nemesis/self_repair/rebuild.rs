@@ -61,7 +61,7 @@ impl Fault for Rebuild {
         cluster.create_room(leader, &room).await?;
         outgrow_log(cluster, leader, &room, seed).await?;
         for other in cluster.others(id) {
-            if let Err(error) = round.take_snapshot(other).await {
+            if let Err(error) = purge_missed_entries(&round, other).await {
                 // Otherwise the run would report the kill as an unexpected exit.
                 cluster.restart(id)?;
                 return round.finish(self.kind(), Err(error));
@@ -75,7 +75,7 @@ impl Fault for Rebuild {
             let (table, bytes) = loop {
                 match largest_table(&cluster.node(id).data().join("tmp/snapshot.received")) {
                     Some(table @ (_, 1..)) => break table,
-                    // Entries that the leader had already read can use up the bytes before the snapshot begins.
+                    // Other traffic can use up the bytes before the snapshot begins.
                     _ if allowed_at.elapsed() > TABLE_WITHIN => {
                         cluster.network().heal();
                         cluster.network().cut_after(id, CUT_AFTER_BYTES);
@@ -115,6 +115,20 @@ impl Fault for Rebuild {
         };
         cluster.network().heal();
         round.finish(self.kind(), healed)
+    }
+}
+
+/// Returns when the node's log no longer reaches back to the victim's. A leader postpones a purge while it sends those
+/// entries, so a victim that returned earlier could catch up without a snapshot.
+async fn purge_missed_entries(round: &Round<'_>, id: u64) -> Result<()> {
+    round.take_snapshot(id).await?;
+    let deadline = round.deadline("the log is purged");
+    loop {
+        let kept = round.cluster.metric(id, "quorate_log_retained_bytes").await?;
+        if kept < (WRITTEN_BYTES / 2) as f64 {
+            return Ok(());
+        }
+        deadline.wait_or_fail(format!("node {id} keeps {kept} bytes")).await?;
     }
 }
 
