@@ -37,12 +37,13 @@ async function attempt(url, body) {
   return `${response.status} ${(await response.json()).cause ?? ""}`.trim();
 }
 
-function cli(token, args, input = "") {
+function cli(token, args, input) {
   const env = { QUORATE_ENDPOINTS: cluster.urls.join(","), ...(token && { QUORATE_TOKEN: token }) };
   return new Promise((done) => {
     const child = execFile(process.env.QUORATE_BIN, args, { env }, (error, stdout, stderr) =>
       done({ failed: error !== null, stdout: stdout.trim(), stderr }),
     );
+    // Even an empty write fails if the command has already ended.
     child.stdin.end(input);
   });
 }
