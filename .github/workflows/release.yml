@@ -1,4 +1,4 @@
-# Pushing a tag such as v0.2.0 creates a release with packages for x86-64 and arm64. If the repository has the variable
+# Pushing a tag such as v0.3.0 creates a release with packages for x86-64 and arm64. If the repository has the variable
 # IMAGE (an image name, including its registry) and the secrets IMAGE_USER and IMAGE_PASSWORD, the workflow also pushes
 # an image for both architectures.
 name: release
