@@ -45,7 +45,7 @@ lint: ## check formatting and run clippy, which `make test` also does
 	cargo clippy --locked --workspace --all-targets -- -D warnings
 
 arrows: ## check that each crate depends only on the crates that it is allowed to
-	@bash cluster-scripts/check-arrows
+	@bash cluster-scripts/checks/arrows
 
 docs: ## build the documentation of the code
 	cargo doc --locked --workspace --no-deps

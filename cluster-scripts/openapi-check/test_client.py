@@ -1,4 +1,4 @@
-"""Uses the client that `check-generators` has generated. Arguments: a node's URL, and the file of its document."""
+"""Uses the client that `checks/generators` has generated. Arguments: a node's URL, and the file of its document."""
 
 import json
 import sys

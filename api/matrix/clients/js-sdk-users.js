@@ -1,4 +1,4 @@
-// Users of matrix-js-sdk with Rust crypto, and the nodes that check-matrix-clients has started.
+// Users of matrix-js-sdk with Rust crypto, and the nodes that checks/matrix-clients has started.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

@@ -1,4 +1,4 @@
-// matrix-js-sdk against the nodes that check-matrix-clients has started. Ada and Bob use different nodes.
+// matrix-js-sdk against the nodes that checks/matrix-clients has started. Ada and Bob use different nodes.
 // A stopped client leaves timers behind, so the tests need `--test-force-exit`.
 
 import assert from "node:assert/strict";

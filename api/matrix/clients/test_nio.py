@@ -1,4 +1,4 @@
-"""matrix-nio against the nodes that check-matrix-clients has started. Ada and Bob use different nodes.
+"""matrix-nio against the nodes that checks/matrix-clients has started. Ada and Bob use different nodes.
 
 The tests of a conversation run twice: in a plain room and in an encrypted one.
 """

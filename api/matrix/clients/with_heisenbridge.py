@@ -1,4 +1,4 @@
-"""Bridges a room to IRC with heisenbridge and ngircd. cluster-scripts/check-matrix-bridge runs this file."""
+"""Bridges a room to IRC with heisenbridge and ngircd. cluster-scripts/checks/matrix-bridge runs this file."""
 
 import json
 import socket

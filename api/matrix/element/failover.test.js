@@ -1,5 +1,5 @@
 // Two users chat in Element behind HAProxy, while the leader is killed every five seconds. Element must show no error,
-// and every message must arrive once and be readable. cluster-scripts/check-element runs this test.
+// and every message must arrive once and be readable. cluster-scripts/checks/element runs this test.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

@@ -1,4 +1,4 @@
-// Uses the page for cluster-scripts/check-setup, which owns the machines. Reads one action from each line of standard
+// Uses the page for cluster-scripts/checks/setup, which owns the machines. Reads one action from each line of standard
 // input, and answers with a line when it is done. Certificates are verified against the user's NSS database.
 //
 //   node remote-control.js DOMAIN

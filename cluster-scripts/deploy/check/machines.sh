@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Three containers with a minimal Debian and systemd on a private network, for check-package and check-setup. Source
+# Three containers with a minimal Debian and systemd on a private network, for checks/package and checks/setup. Source
 # this file after lib.sh. Everything is removed when the script ends.
 
 if ((EUID != 0)); then

@@ -31,7 +31,7 @@ AT_ONCE = 4
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="check-matrix-synapse")
+    parser = argparse.ArgumentParser(prog="checks/matrix-synapse")
     parser.add_argument("--seeds", default=ALL)
     parser.add_argument("--cache", type=Path, required=True)
     parser.add_argument("--port", type=int, default=18950)

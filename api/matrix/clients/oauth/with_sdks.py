@@ -1,4 +1,4 @@
-"""The Rust SDK and matrix-js-sdk sign in by OAuth 2.0 on the real page. check-matrix-rust-sdk runs this file."""
+"""The Rust SDK and matrix-js-sdk sign in by OAuth 2.0 on the real page. checks/matrix-rust-sdk runs this file."""
 
 import asyncio
 from contextlib import closing

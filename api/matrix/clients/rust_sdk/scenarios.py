@@ -1,4 +1,4 @@
-"""The Matrix Rust SDK against the nodes that check-matrix-rust-sdk has started. Each request goes to another node."""
+"""The Matrix Rust SDK against the nodes that checks/matrix-rust-sdk has started. Each request goes to another node."""
 
 import asyncio
 import json

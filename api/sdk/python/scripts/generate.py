@@ -1,4 +1,4 @@
-"""Writes models.py and _routes.py from an OpenAPI document. `check-python-client --generate` runs and formats it.
+"""Writes models.py and _routes.py from an OpenAPI document. `checks/python-client --generate` runs and formats it.
 
 Usage: generate.py OPENAPI_JSON FOLDER
 """
@@ -12,7 +12,7 @@ from typing import Any
 
 Schema = dict[str, Any]
 
-NOTE = "Generated from /openapi.json by `cluster-scripts/check-python-client --generate`. Do not edit."
+NOTE = "Generated from /openapi.json by `cluster-scripts/checks/python-client --generate`. Do not edit."
 SCALARS = {"string": "str", "integer": "int", "number": "float", "boolean": "bool", "null": "None"}
 
 

@@ -1,4 +1,4 @@
-"""Controls the nodes that check-python-client has started, and the network between them and a client."""
+"""Controls the nodes that checks/python-client has started, and the network between them and a client."""
 
 import os
 import ssl

@@ -6,7 +6,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { open, run, start } from "../../../../cluster-scripts/examples-check/reader.mjs";
+import { open, run, start } from "../../../../cluster-scripts/checks/parts/examples/reader.mjs";
 import { openPage, startBrowser } from "../../../web/test/browser.js";
 import { Chat } from "../../../web/test/client.js";
 import { checkAppearance } from "../../../web/test/fixture.js";

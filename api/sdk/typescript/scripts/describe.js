@@ -1,5 +1,5 @@
-// Prints the public types of packages as JSON, for cluster-scripts/check-released-types. The compiler resolves them, so
-// the result does not depend on files, aliases or base classes. released-types/compare.py explains the format.
+// Prints the public types of packages as JSON, for cluster-scripts/checks/released-types. The compiler resolves them, so
+// the result does not depend on files, aliases or base classes. checks/parts/released-types/compare.py explains the format.
 //
 //   node scripts/describe.js PACKAGE=ENTRY_FILE…
 

@@ -167,7 +167,7 @@ async fn the_docs_have_the_same_routes() {
     let different: Vec<_> = described.symmetric_difference(&listed).collect();
     assert!(
         different.is_empty(),
-        "run `cluster-scripts/check-reference --update`: {different:?}"
+        "run `cluster-scripts/checks/reference --update`: {different:?}"
     );
     assert!(api_chapters().contains("`/api/users`"));
 }

@@ -1,4 +1,4 @@
-//! `quorate init` and `quorate join`, without a service manager. cluster-scripts/check-setup tests them with one.
+//! `quorate init` and `quorate join`, without a service manager. cluster-scripts/checks/setup tests them with one.
 
 mod certificates;
 mod machine;

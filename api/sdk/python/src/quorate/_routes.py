@@ -1,6 +1,6 @@
 """The writes that take no `Idempotency-Key` or no `If-Lock`, and the form of answers.
 
-Generated from /openapi.json by `cluster-scripts/check-python-client --generate`. Do not edit.
+Generated from /openapi.json by `cluster-scripts/checks/python-client --generate`. Do not edit.
 """
 
 # ruff: noqa: E501

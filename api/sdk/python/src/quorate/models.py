@@ -1,6 +1,6 @@
 """The bodies of requests and answers. Every node explains their fields at /docs.
 
-Generated from /openapi.json by `cluster-scripts/check-python-client --generate`. Do not edit.
+Generated from /openapi.json by `cluster-scripts/checks/python-client --generate`. Do not edit.
 """
 
 from typing import Any, Literal, NotRequired, TypeAlias, TypedDict

@@ -1,4 +1,4 @@
-"""Runs `app.py` in real servers, against a node with TLS. `cluster-scripts/check-python-servers` installs the wheel."""
+"""Runs `app.py` in real servers, against a node with TLS. `cluster-scripts/checks/python-servers` installs the wheel."""
 
 import os
 import socket

@@ -25,7 +25,7 @@ const blocks = allBlocks.filter(({ language }) => language === "js");
 
 // The tests of the React components also install the tarball.
 test("the package installs from git and from a tarball", { ...LONG, timeout: 300_000 }, async (t) => {
-  // cluster-scripts/check-examples runs the first shell block. Each other block must install the package.
+  // cluster-scripts/checks/examples runs the first shell block. Each other block must install the package.
   const [, ...installations] = allBlocks.filter(({ language }) => language !== "js");
   assert.equal(installations.length, 2);
   const folder = mkdtempSync(join(tmpdir(), "quorate-install-"));
@@ -98,7 +98,7 @@ test("the README's code runs", { timeout: 60_000 }, async (t) => {
     console: { log: () => undefined },
   };
   const AsyncFunction = (async () => undefined).constructor;
-  // cluster-scripts/check-examples runs the first block, which is a whole program.
+  // cluster-scripts/checks/examples runs the first block, which is a whole program.
   for (const { line, code } of blocks.slice(1)) {
     await t.test(`line ${line}`, () => AsyncFunction(...Object.keys(scope), `{${code}}`)(...Object.values(scope)));
   }
