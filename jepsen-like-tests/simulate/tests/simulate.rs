@@ -38,15 +38,6 @@ fn the_first_seeds_find_nothing() {
 }
 
 #[test]
-fn a_wrong_value_is_noticed_and_reaches_no_other_node() {
-    for seed in 1..=if is_long_run() { 10 } else { 1 } {
-        for case in WrongValue::ALL {
-            assert_eq!(case.run(seed).violation, None, "{case:?}, seed {seed}");
-        }
-    }
-}
-
-#[test]
 fn distant_nodes_answer_in_one_round_trip_and_no_read_is_stale() {
     let (seeds, cases) = if is_long_run() { (5, Regions::ALL.len()) } else { (1, 3) };
     for seed in 1..=seeds {
@@ -54,31 +45,6 @@ fn distant_nodes_answer_in_one_round_trip_and_no_read_is_stale() {
             assert_eq!(case.run(seed).violation, None, "{case:?}, seed {seed}");
         }
     }
-}
-
-#[test]
-fn the_same_seed_is_the_same_run_byte_for_byte() {
-    let (seconds, last_seed) = if is_long_run() { (10, 10) } else { (3, 8) };
-    let trace = |seed| run(seed, Settings { seconds, nodes: None }).trace;
-    // Seed 7 runs last, so its replay also shows that no run leaves anything behind in the process.
-    let mut traces: Vec<String> = (7..=last_seed).rev().map(trace).collect();
-    traces.reverse();
-    assert!(
-        traces[0].len() as u64 > 10_000 * seconds,
-        "a trace of {} bytes is too short for a meaningful test",
-        traces[0].len()
-    );
-    assert!(traces[0] != traces[1], "different seeds must give different runs");
-    for (seed, first) in (7..).zip(&traces).filter(|_| is_long_run()) {
-        assert!(*first == trace(seed), "the second run of seed {seed} differs");
-    }
-    let replay = Command::new(env!("CARGO_BIN_EXE_simulate"))
-        .args(["--replay", "7", "--seconds", &seconds.to_string()])
-        .output();
-    let replay = replay.expect("the binary was built with this test");
-    assert!(replay.status.success());
-    let printed = String::from_utf8(replay.stdout).expect("a trace is text");
-    assert!(printed.starts_with(&traces[0]), "another process's run differs");
 }
 
 /// The simulation must not reimplement Raft or the state machine, or it would prove nothing about the product.
@@ -111,4 +77,42 @@ fn the_simulation_does_not_reimplement_raft_or_the_state_machine() {
         }
     }
     assert!(looked_at > 10, "only {looked_at} source files were found");
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn a_wrong_value_is_noticed_and_reaches_no_other_node() {
+        for seed in 1..=if is_long_run() { 10 } else { 1 } {
+            for case in WrongValue::ALL {
+                assert_eq!(case.run(seed).violation, None, "{case:?}, seed {seed}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_same_seed_is_the_same_run_byte_for_byte() {
+        let (seconds, last_seed) = if is_long_run() { (10, 10) } else { (3, 8) };
+        let trace = |seed| run(seed, Settings { seconds, nodes: None }).trace;
+        // Seed 7 runs last, so its replay also shows that no run leaves anything behind in the process.
+        let mut traces: Vec<String> = (7..=last_seed).rev().map(trace).collect();
+        traces.reverse();
+        assert!(
+            traces[0].len() as u64 > 10_000 * seconds,
+            "a trace of {} bytes is too short for a meaningful test",
+            traces[0].len()
+        );
+        assert!(traces[0] != traces[1], "different seeds must give different runs");
+        for (seed, first) in (7..).zip(&traces).filter(|_| is_long_run()) {
+            assert!(*first == trace(seed), "the second run of seed {seed} differs");
+        }
+        let replay = Command::new(env!("CARGO_BIN_EXE_simulate"))
+            .args(["--replay", "7", "--seconds", &seconds.to_string()])
+            .output();
+        let replay = replay.expect("the binary was built with this test");
+        assert!(replay.status.success());
+        let printed = String::from_utf8(replay.stdout).expect("a trace is text");
+        assert!(printed.starts_with(&traces[0]), "another process's run differs");
+    }
 }

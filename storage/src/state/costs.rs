@@ -199,51 +199,6 @@ fn a_range_tombstone_costs_the_same_however_many_came_before() {
     });
 }
 
-#[test]
-fn a_room_costs_the_same_however_many_were_deleted() {
-    let store = Store::with_users();
-    assert_flat(60, |number| {
-        let room = format!("room-{number}");
-        store.create_room(&room);
-        store.send("ida", &room, None);
-        store.apply(Caller::Root, DeleteRoom { room });
-        store.apply(Caller::Root, EraseDisks::default());
-        store.apply(Caller::Root, ContinueCleanup::default());
-        let task = store
-            .state
-            .read(|view| bulk_redactions::next_task(view, SpaceId::MAIN, 10));
-        assert_eq!(task.unwrap(), None);
-    });
-    // If empty and small ranges had been written as range tombstones, they would have forced a flush of the store's
-    // 10,000 rows. Only the tiny table of a new state may exist, twice while RocksDB is still compacting it.
-    let files = std::fs::read_dir(pointer::Pointer::FIRST.dir(store.dir.path())).unwrap();
-    let tables = files
-        .flatten()
-        .filter(|file| file.path().extension().is_some_and(|it| it == "sst"));
-    let sizes: Vec<u64> = tables.filter_map(|file| Some(file.metadata().ok()?.len())).collect();
-    assert!(!sizes.is_empty() && sizes.iter().all(|size| *size < 8192), "{sizes:?}");
-}
-
-/// This workload keeps deleting rows: each reply deletes the row of the previous reply, and each reply by the user
-/// `max` deletes a mention.
-#[test]
-fn a_thread_costs_the_same_however_long_it_is() {
-    // The shape of RocksDB's skip list is random, and changes the cost of these few keys. Several stores even it out.
-    let stores = [(); 4].map(|()| Store::with_users());
-    for store in &stores {
-        store.create_room("talk");
-        store.send("ida", "talk", None);
-    }
-    assert_flat(80, |_| {
-        for store in &stores {
-            store.send("ida", "talk", Some(Seq(1)));
-            store.send("max", "talk", Some(Seq(1)));
-            let (room, after, limit) = ("talk".to_owned(), None, 50);
-            assert_eq!(store.ask(ListThreads { room, after, limit }).items.len(), 1);
-        }
-    });
-}
-
 /// Each reader sees its own snapshot while writes and other reads continue.
 #[test]
 fn every_snapshot_finds_its_own_rows() {
@@ -288,5 +243,54 @@ fn every_snapshot_finds_its_own_rows() {
         if round % 30 == 0 {
             store.state.sync().unwrap();
         }
+    }
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn a_room_costs_the_same_however_many_were_deleted() {
+        let store = Store::with_users();
+        assert_flat(60, |number| {
+            let room = format!("room-{number}");
+            store.create_room(&room);
+            store.send("ida", &room, None);
+            store.apply(Caller::Root, DeleteRoom { room });
+            store.apply(Caller::Root, EraseDisks::default());
+            store.apply(Caller::Root, ContinueCleanup::default());
+            let task = store
+                .state
+                .read(|view| bulk_redactions::next_task(view, SpaceId::MAIN, 10));
+            assert_eq!(task.unwrap(), None);
+        });
+        // If empty and small ranges had been written as range tombstones, they would have forced a flush of the store's
+        // 10,000 rows. Only the tiny table of a new state may exist, twice while RocksDB is still compacting it.
+        let files = std::fs::read_dir(pointer::Pointer::FIRST.dir(store.dir.path())).unwrap();
+        let tables = files
+            .flatten()
+            .filter(|file| file.path().extension().is_some_and(|it| it == "sst"));
+        let sizes: Vec<u64> = tables.filter_map(|file| Some(file.metadata().ok()?.len())).collect();
+        assert!(!sizes.is_empty() && sizes.iter().all(|size| *size < 8192), "{sizes:?}");
+    }
+
+    /// This workload keeps deleting rows: each reply deletes the row of the previous reply, and each reply by the user
+    /// `max` deletes a mention.
+    #[test]
+    fn a_thread_costs_the_same_however_long_it_is() {
+        // The shape of RocksDB's skip list is random, and changes the cost of these few keys. Several stores even it out.
+        let stores = [(); 4].map(|()| Store::with_users());
+        for store in &stores {
+            store.create_room("talk");
+            store.send("ida", "talk", None);
+        }
+        assert_flat(80, |_| {
+            for store in &stores {
+                store.send("ida", "talk", Some(Seq(1)));
+                store.send("max", "talk", Some(Seq(1)));
+                let (room, after, limit) = ("talk".to_owned(), None, 50);
+                assert_eq!(store.ask(ListThreads { room, after, limit }).items.len(), 1);
+            }
+        });
     }
 }

@@ -176,83 +176,6 @@ impl SeededRng {
     }
 }
 
-/// Rooms are deleted and recreated, members join and leave, and messages are edited and redacted. All readers share one
-/// cache but read different states, as they would on a leader, on a lagging follower, or around a snapshot.
-#[test]
-fn a_page_matches_its_state_regardless_of_earlier_readers() {
-    let (mut hits, mut edits) = (0, 0);
-    for seed in 1..=20 {
-        let mut chance = SeededRng(seed);
-        let mut world = World::new();
-        let (kept, metrics) = new_cache();
-        for step in 0..400 {
-            let room = ROOMS[chance.below(2) as usize];
-            let (seq, user) = (chance.below(40) + 1, USERS[chance.below(3) as usize].to_owned());
-            match chance.below(12) {
-                0..4 => {
-                    let texts: Vec<String> = (0..=chance.below(5)).map(|n| format!("{step} \"{n}\"\n")).collect();
-                    world.send(room, &texts);
-                }
-                4 => edits += u64::from(world.edit(room, seq, &format!("edited in {step}"))),
-                5 => {
-                    edits += u64::from(world.root(Command::RedactMessage(RedactMessage {
-                        room: room.to_owned(),
-                        seq: Seq(seq),
-                    })));
-                }
-                6 => {
-                    world.root(Command::RemoveMember(RemoveMember {
-                        room: room.to_owned(),
-                        user,
-                    }));
-                }
-                7 => {
-                    world.root(Command::PutMember(PutMember {
-                        room: room.to_owned(),
-                        user,
-                        role: None,
-                    }));
-                }
-                8 if chance.below(8) == 0 => {
-                    world.root(Command::DeleteRoom(DeleteRoom { room: room.to_owned() }));
-                    world.create(room);
-                }
-                _ => {}
-            }
-            for _ in 0..3 {
-                // Usually read the current state, sometimes a recent one, and rarely an old one.
-                let back = match chance.below(10) {
-                    0..6 => 0,
-                    6..9 => chance.below(4),
-                    _ => chance.below(world.states.len() as u64),
-                };
-                let state = &world.states[world.states.len() - 1 - back as usize];
-                let from = match chance.below(3) {
-                    0 => Page::Newest,
-                    1 => Page::After(Seq(chance.below(40))),
-                    _ => Page::Around(Seq(chance.below(40))),
-                };
-                let caller = match chance.below(4) {
-                    0 => Caller::Root,
-                    user => Caller::User(USERS[user as usize - 1].to_owned()),
-                };
-                let limit = [1, 7, 50, 101][chance.below(4) as usize];
-                let asked = page_of(caller, ROOMS[chance.below(2) as usize], from, limit);
-                assert_eq!(
-                    encoded(&kept, state, &asked),
-                    expected(state, &asked),
-                    "seed {seed} step {step} {asked:?}"
-                );
-            }
-        }
-        hits += metrics.messages_reused.get();
-    }
-    assert!(
-        hits > 5_000 && edits > 300,
-        "{hits} messages were reused, and {edits} edited"
-    );
-}
-
 /// An edit invalidates the room's cached messages, and an earlier state does not use what a later state has cached.
 #[test]
 fn an_edit_invalidates_only_its_own_room() {
@@ -343,4 +266,85 @@ fn the_cache_is_bounded_and_keeps_hot_messages() {
     assert!(read(messages), "the last message is cached");
     let bytes = usize::try_from(metrics.message_cache_bytes.get()).unwrap();
     assert!(bytes > SHARD_BYTES_MAX / 3, "{bytes}");
+}
+
+mod long {
+    use super::*;
+
+    /// Rooms are deleted and recreated, members join and leave, and messages are edited and redacted. All readers share one
+    /// cache but read different states, as they would on a leader, on a lagging follower, or around a snapshot.
+    #[test]
+    fn a_page_matches_its_state_regardless_of_earlier_readers() {
+        let (mut hits, mut edits) = (0, 0);
+        for seed in 1..=20 {
+            let mut chance = SeededRng(seed);
+            let mut world = World::new();
+            let (kept, metrics) = new_cache();
+            for step in 0..400 {
+                let room = ROOMS[chance.below(2) as usize];
+                let (seq, user) = (chance.below(40) + 1, USERS[chance.below(3) as usize].to_owned());
+                match chance.below(12) {
+                    0..4 => {
+                        let texts: Vec<String> = (0..=chance.below(5)).map(|n| format!("{step} \"{n}\"\n")).collect();
+                        world.send(room, &texts);
+                    }
+                    4 => edits += u64::from(world.edit(room, seq, &format!("edited in {step}"))),
+                    5 => {
+                        edits += u64::from(world.root(Command::RedactMessage(RedactMessage {
+                            room: room.to_owned(),
+                            seq: Seq(seq),
+                        })));
+                    }
+                    6 => {
+                        world.root(Command::RemoveMember(RemoveMember {
+                            room: room.to_owned(),
+                            user,
+                        }));
+                    }
+                    7 => {
+                        world.root(Command::PutMember(PutMember {
+                            room: room.to_owned(),
+                            user,
+                            role: None,
+                        }));
+                    }
+                    8 if chance.below(8) == 0 => {
+                        world.root(Command::DeleteRoom(DeleteRoom { room: room.to_owned() }));
+                        world.create(room);
+                    }
+                    _ => {}
+                }
+                for _ in 0..3 {
+                    // Usually read the current state, sometimes a recent one, and rarely an old one.
+                    let back = match chance.below(10) {
+                        0..6 => 0,
+                        6..9 => chance.below(4),
+                        _ => chance.below(world.states.len() as u64),
+                    };
+                    let state = &world.states[world.states.len() - 1 - back as usize];
+                    let from = match chance.below(3) {
+                        0 => Page::Newest,
+                        1 => Page::After(Seq(chance.below(40))),
+                        _ => Page::Around(Seq(chance.below(40))),
+                    };
+                    let caller = match chance.below(4) {
+                        0 => Caller::Root,
+                        user => Caller::User(USERS[user as usize - 1].to_owned()),
+                    };
+                    let limit = [1, 7, 50, 101][chance.below(4) as usize];
+                    let asked = page_of(caller, ROOMS[chance.below(2) as usize], from, limit);
+                    assert_eq!(
+                        encoded(&kept, state, &asked),
+                        expected(state, &asked),
+                        "seed {seed} step {step} {asked:?}"
+                    );
+                }
+            }
+            hits += metrics.messages_reused.get();
+        }
+        assert!(
+            hits > 5_000 && edits > 300,
+            "{hits} messages were reused, and {edits} edited"
+        );
+    }
 }

@@ -135,19 +135,6 @@ async fn a_page_that_does_not_fit_is_given_up_while_it_is_read() {
 }
 
 #[tokio::test]
-async fn a_page_above_64_mib_is_shortened() {
-    let node = node(|_| ()).await;
-    // A control character takes six bytes in JSON.
-    let text = format!(r#"{{"text":"{}"}}"#, r"\u0001".repeat(64 << 10));
-    for _ in 0..172 {
-        node.send("POST", MESSAGES, &ANN, text.clone()).await.expect(201);
-    }
-    let page = node.get(&format!("{MESSAGES}?after=1&limit=500")).await.expect(200);
-    let end = br#""first_seq":2,"last_seq":51,"more_before":true,"more_after":true}"#;
-    assert!(page.body.ends_with(end));
-}
-
-#[tokio::test]
 async fn json_that_fits_its_limit_only_in_canonical_form_is_accepted() {
     let node = node(|_| ()).await;
     let long = "x".repeat(100_000);
@@ -160,4 +147,21 @@ async fn json_that_fits_its_limit_only_in_canonical_form_is_accepted() {
     assert_eq!(page.matches(r#""attributes":{"a":100.0,"z":"é"}"#).count(), 2, "{page}");
     let events = json!({ "events": vec!["message"; 5000] }).to_string();
     node.send("PUT", "/v1/consumers/all", &[], events).await.expect(200);
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_page_above_64_mib_is_shortened() {
+        let node = node(|_| ()).await;
+        // A control character takes six bytes in JSON.
+        let text = format!(r#"{{"text":"{}"}}"#, r"\u0001".repeat(64 << 10));
+        for _ in 0..172 {
+            node.send("POST", MESSAGES, &ANN, text.clone()).await.expect(201);
+        }
+        let page = node.get(&format!("{MESSAGES}?after=1&limit=500")).await.expect(200);
+        let end = br#""first_seq":2,"last_seq":51,"more_before":true,"more_after":true}"#;
+        assert!(page.body.ends_with(end));
+    }
 }

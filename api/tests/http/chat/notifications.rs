@@ -313,15 +313,6 @@ async fn at_least_once_repeats_an_unknown_outcome_with_the_same_id_but_no_refusa
 }
 
 #[tokio::test]
-async fn a_notification_that_always_fails_lets_later_ones_pass() {
-    let (node, hook) = start().await;
-    hook.add_at_least_once(&node, "d", "d").await;
-    mention_both(&node, "poison").await;
-    mention_both(&node, "tea").await;
-    hook.expect("d", &["poison", "poison", "poison", "tea"]).await;
-}
-
-#[tokio::test]
 async fn at_least_once_follows_a_device_to_its_new_endpoint() {
     let (node, hook) = start().await;
     hook.add_at_least_once(&node, "d", "d").await;
@@ -360,19 +351,6 @@ async fn the_next_leader_sends_what_is_unsent_and_unread_in_the_outbox() {
 }
 
 #[tokio::test]
-async fn at_least_once_keeps_more_than_a_devices_queue_holds() {
-    let (node, hook) = start().await;
-    hook.add_at_least_once(&node, "d", "503").await;
-    let messages = vec![json!({"text": "a", "mentions": ["ann"]}); 300];
-    node.post("/v1/rooms/tea/messages/batch", json!({"messages": messages}))
-        .await
-        .expect(201);
-    until_counted(&node, "sent", 300).await;
-    until_the_outbox_is_empty(&node).await;
-    assert_eq!(hook.texts("503").len(), 301);
-}
-
-#[tokio::test]
 async fn a_call_rings_once_by_its_own_cursor_and_stops_when_it_is_answered() {
     let (node, hook) = start().await;
     hook.add_at_least_once(&node, "phone", "ann").await;
@@ -394,4 +372,30 @@ async fn a_call_rings_once_by_its_own_cursor_and_stops_when_it_is_answered() {
         .expect(200);
     hook.expect("ann", &["Voice call", "later", "The call is no longer ringing"])
         .await;
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_notification_that_always_fails_lets_later_ones_pass() {
+        let (node, hook) = start().await;
+        hook.add_at_least_once(&node, "d", "d").await;
+        mention_both(&node, "poison").await;
+        mention_both(&node, "tea").await;
+        hook.expect("d", &["poison", "poison", "poison", "tea"]).await;
+    }
+
+    #[tokio::test]
+    async fn at_least_once_keeps_more_than_a_devices_queue_holds() {
+        let (node, hook) = start().await;
+        hook.add_at_least_once(&node, "d", "503").await;
+        let messages = vec![json!({"text": "a", "mentions": ["ann"]}); 300];
+        node.post("/v1/rooms/tea/messages/batch", json!({"messages": messages}))
+            .await
+            .expect(201);
+        until_counted(&node, "sent", 300).await;
+        until_the_outbox_is_empty(&node).await;
+        assert_eq!(hook.texts("503").len(), 301);
+    }
 }

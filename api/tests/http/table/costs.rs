@@ -196,59 +196,63 @@ async fn excesses(
     found
 }
 
-#[tokio::test]
-async fn every_operation_takes_a_small_multiple_of_its_size() {
-    if !in_own_process("table::costs::every_operation_takes_a_small_multiple_of_its_size") {
-        return;
-    }
-    let world = fixture().await;
-    let (filled, fillings, mut routes) = (filled(world).await, fillings(), routes(world).await);
-    let mut found = Vec::new();
+mod long {
+    use super::*;
 
-    // `routes` omits this route.
-    let hook = send_ok(
-        &filled,
-        "ann",
-        "POST",
-        "/v1/rooms/den/incoming",
-        json!({"name": "costs"}),
-    )
-    .await;
-    let url = hook["url"].as_str().unwrap();
-    let post = RequestSpec {
-        method: "POST".to_owned(),
-        target: url[url.find("/in/").unwrap()..].to_owned(),
-        headers: Vec::new(),
-        body: None,
-    };
-    found.extend(excesses(&filled, "/in/{token}", &post, Vec::new(), &fillings).await);
+    #[tokio::test]
+    async fn every_operation_takes_a_small_multiple_of_its_size() {
+        if !in_own_process("table::costs::long::every_operation_takes_a_small_multiple_of_its_size") {
+            return;
+        }
+        let world = fixture().await;
+        let (filled, fillings, mut routes) = (filled(world).await, fillings(), routes(world).await);
+        let mut found = Vec::new();
 
-    // Measure search last, because the index's background threads also allocate memory.
-    routes.sort_by_key(|route| route.pattern == "/v1/search");
-    for route in routes {
-        let node = Node::with_replica(filled.replica.fork(), ApiConfig::default());
-        node.replica.admin.lock().unwrap().verification = Some(Verification {
-            index: 7,
-            revision: 3,
-            nodes: Vec::new(),
-        });
-        // Warm up: the first request builds the OpenAPI document or the search index, once for each node.
-        if route.is_probe() {
-            excess(&node, &route.valid).await;
+        // `routes` omits this route.
+        let hook = send_ok(
+            &filled,
+            "ann",
+            "POST",
+            "/v1/rooms/den/incoming",
+            json!({"name": "costs"}),
+        )
+        .await;
+        let url = hook["url"].as_str().unwrap();
+        let post = RequestSpec {
+            method: "POST".to_owned(),
+            target: url[url.find("/in/").unwrap()..].to_owned(),
+            headers: Vec::new(),
+            body: None,
+        };
+        found.extend(excesses(&filled, "/in/{token}", &post, Vec::new(), &fillings).await);
+
+        // Measure search last, because the index's background threads also allocate memory.
+        routes.sort_by_key(|route| route.pattern == "/v1/search");
+        for route in routes {
+            let node = Node::with_replica(filled.replica.fork(), ApiConfig::default());
+            node.replica.admin.lock().unwrap().verification = Some(Verification {
+                index: 7,
+                revision: 3,
+                nodes: Vec::new(),
+            });
+            // Warm up: the first request builds the OpenAPI document or the search index, once for each node.
+            if route.is_probe() {
+                excess(&node, &route.valid).await;
+            }
+            if route.pattern == "/v1/search" {
+                crate::harness::with_timeout(async {
+                    while node.get(&route.valid.target).await.json()["complete"] != true {}
+                })
+                .await;
+            }
+            for ask in [Some(route.valid.clone()), longer(&route)].iter().flatten() {
+                found.extend(excess(&node, ask).await);
+            }
+            // The routes under `/api` have the handlers of those under `/v1`.
+            if !route.pattern.starts_with("/api/") {
+                found.extend(excesses(&node, route.pattern, &route.valid, with_holes(&route), &fillings).await);
+            }
         }
-        if route.pattern == "/v1/search" {
-            crate::harness::with_timeout(async {
-                while node.get(&route.valid.target).await.json()["complete"] != true {}
-            })
-            .await;
-        }
-        for ask in [Some(route.valid.clone()), longer(&route)].iter().flatten() {
-            found.extend(excess(&node, ask).await);
-        }
-        // The routes under `/api` have the handlers of those under `/v1`.
-        if !route.pattern.starts_with("/api/") {
-            found.extend(excesses(&node, route.pattern, &route.valid, with_holes(&route), &fillings).await);
-        }
+        assert!(found.is_empty(), "{}", found.join("\n"));
     }
-    assert!(found.is_empty(), "{}", found.join("\n"));
 }

@@ -41,43 +41,47 @@ fn only_the_record(before: &MemoryView, after: &MemoryView, case: &Case) {
     assert_eq!(progress_of(after), progress_of(before), "{case}");
 }
 
-#[tokio::test]
-async fn a_refusal_is_remembered_under_its_key_if_it_was_decided() {
-    let world = fixture().await;
-    let bench = CaseRunner::new(world);
-    let document = contract::document().await;
-    let routes = routes(world).await;
-    let (mut decided, mut others) = (0, 0);
-    for mut case in parse(include_str!("rows.txt"), true, world) {
-        let (pattern, _) = contract::route_of(document, &case.request.target).unwrap();
-        let is_its = |route: &&Route| route.pattern == pattern && route.method == case.request.method;
-        let route = routes.iter().find(is_its).unwrap();
-        if route.is_read() {
-            continue;
-        }
-        case.request = case.request.header("idempotency-key", KEY);
-        // Malformed and unauthenticated requests are refused before the idempotency key is looked up.
-        if !route.takes_keys() || matches!(case.status, 400 | 401 | 413) {
-            others += 1;
-            for _ in 0..2 {
-                bench.assert_refuses(&case).await;
-            }
-            continue;
-        }
-        decided += 1;
-        let node = world.node(ApiConfig::default());
-        let before = node.replica.state();
-        let reply = node.call(case.request.to_request(false)).await;
-        let once = node.replica.state();
-        only_the_record(&before, &once, &case);
-        check(&case, &node, &reply);
+mod long {
+    use super::*;
 
-        let mut again = node.call(case.request.to_request(false)).await;
-        unchanged(&case, &once, &node.replica.state());
-        let replayed = again.headers.remove("idempotency-replayed");
-        assert_eq!(replayed.expect("the second response is a replay"), "true", "{case}");
-        assert_eq!(again.body, reply.body, "{case}");
-        check(&case, &node, &again);
+    #[tokio::test]
+    async fn a_refusal_is_remembered_under_its_key_if_it_was_decided() {
+        let world = fixture().await;
+        let bench = CaseRunner::new(world);
+        let document = contract::document().await;
+        let routes = routes(world).await;
+        let (mut decided, mut others) = (0, 0);
+        for mut case in parse(include_str!("rows.txt"), true, world) {
+            let (pattern, _) = contract::route_of(document, &case.request.target).unwrap();
+            let is_its = |route: &&Route| route.pattern == pattern && route.method == case.request.method;
+            let route = routes.iter().find(is_its).unwrap();
+            if route.is_read() {
+                continue;
+            }
+            case.request = case.request.header("idempotency-key", KEY);
+            // Malformed and unauthenticated requests are refused before the idempotency key is looked up.
+            if !route.takes_keys() || matches!(case.status, 400 | 401 | 413) {
+                others += 1;
+                for _ in 0..2 {
+                    bench.assert_refuses(&case).await;
+                }
+                continue;
+            }
+            decided += 1;
+            let node = world.node(ApiConfig::default());
+            let before = node.replica.state();
+            let reply = node.call(case.request.to_request(false)).await;
+            let once = node.replica.state();
+            only_the_record(&before, &once, &case);
+            check(&case, &node, &reply);
+
+            let mut again = node.call(case.request.to_request(false)).await;
+            unchanged(&case, &once, &node.replica.state());
+            let replayed = again.headers.remove("idempotency-replayed");
+            assert_eq!(replayed.expect("the second response is a replay"), "true", "{case}");
+            assert_eq!(again.body, reply.body, "{case}");
+            check(&case, &node, &again);
+        }
+        assert!(decided > 50 && others > 50, "{decided} and {others}");
     }
-    assert!(decided > 50 && others > 50, "{decided} and {others}");
 }

@@ -42,7 +42,7 @@ use runner::CaseRunner;
 /// Defines one test for each error code. A row has the test's name, the status, the code, and whether it is retryable.
 macro_rules! codes {
     ($($test:ident: $status:literal $code:literal $retryable:literal,)*) => {
-        const CODES: &[(u16, &str, bool)] = &[$(($status, $code, $retryable)),*];
+        pub(super) const CODES: &[(u16, &str, bool)] = &[$(($status, $code, $retryable)),*];
         $(
             #[tokio::test]
             async fn $test() {
@@ -75,8 +75,6 @@ codes! {
     rate_limited: 429 "rate_limited" true,
     overloaded: 429 "overloaded" true,
     no_leader: 503 "no_leader" true,
-    not_ready: 503 "not_ready" true,
-    shutting_down: 503 "shutting_down" true,
     commit_unknown: 504 "commit_unknown" true,
     disk_full: 507 "disk_full" true,
 }
@@ -259,7 +257,8 @@ fn check(case: &Case, node: &Node, reply: &Reply) {
     assert_eq!(reply.status, status, "{case}: {text}");
     assert_eq!(reply.header("content-type"), "application/problem+json", "{case}");
     let problem: Value = serde_json::from_slice(&reply.body).unwrap_or_else(|_| panic!("{case}: {text}"));
-    let (_, _, retryable) = CODES.iter().find(|row| (row.0, row.1) == (status, code)).unwrap();
+    let mut codes = CODES.iter().chain(long::CODES);
+    let (_, _, retryable) = codes.find(|row| (row.0, row.1) == (status, code)).unwrap();
     for (member, expected) in [
         ("type", Value::from(format!("urn:quorate:problem:{code}"))),
         ("status", status.into()),
@@ -362,25 +361,6 @@ async fn a_valid_request_gets_the_documented_response() {
     }
 }
 
-/// A `HEAD` request gets the same status and content type as a `GET`, but no body.
-#[tokio::test]
-async fn a_head_is_refused_like_a_get() {
-    let world = fixture().await;
-    let node = world.node(ApiConfig::default());
-    let before = node.replica.state();
-    for mut case in cases(world).await {
-        // `HEAD` ignores ranges, so skip the 416 cases.
-        if case.request.method != "GET" || case.status == 416 || !matches!(case.fault, Fault::Nothing) {
-            continue;
-        }
-        case.request.method = "HEAD".to_owned();
-        let reply = node.call(case.request.to_request(false)).await;
-        assert_eq!((reply.status.as_u16(), reply.body.len()), (case.status, 0), "{case}");
-        assert_eq!(reply.header("content-type"), "application/problem+json", "{case}");
-        unchanged(&case, &before, &node.replica.state());
-    }
-}
-
 #[tokio::test]
 async fn every_cell_of_the_document_is_in_the_table() {
     let world = fixture().await;
@@ -413,7 +393,35 @@ async fn every_code_has_a_test() {
     let document = contract::document().await;
     let all = document["components"]["schemas"]["Problem"]["properties"]["code"]["enum"].as_array();
     let all: BTreeSet<&str> = all.unwrap().iter().map(|code| code.as_str().unwrap()).collect();
-    let tested = CODES.iter().map(|(_, code, _)| *code);
+    let tested = CODES.iter().chain(long::CODES).map(|(_, code, _)| *code);
     let absent = ABSENT.iter().map(|(code, _)| *code);
     assert_eq!(tested.chain(absent).collect::<BTreeSet<_>>(), all);
+}
+
+mod long {
+    use super::*;
+
+    codes! {
+        not_ready: 503 "not_ready" true,
+        shutting_down: 503 "shutting_down" true,
+    }
+
+    /// A `HEAD` request gets the same status and content type as a `GET`, but no body.
+    #[tokio::test]
+    async fn a_head_is_refused_like_a_get() {
+        let world = fixture().await;
+        let node = world.node(ApiConfig::default());
+        let before = node.replica.state();
+        for mut case in cases(world).await {
+            // `HEAD` ignores ranges, so skip the 416 cases.
+            if case.request.method != "GET" || case.status == 416 || !matches!(case.fault, Fault::Nothing) {
+                continue;
+            }
+            case.request.method = "HEAD".to_owned();
+            let reply = node.call(case.request.to_request(false)).await;
+            assert_eq!((reply.status.as_u16(), reply.body.len()), (case.status, 0), "{case}");
+            assert_eq!(reply.header("content-type"), "application/problem+json", "{case}");
+            unchanged(&case, &before, &node.replica.state());
+        }
+    }
 }

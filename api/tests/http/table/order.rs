@@ -139,35 +139,39 @@ async fn order_of_two_general_errors() {
 }
 
 #[tokio::test]
-async fn order_of_a_general_and_a_route_specific_error() {
-    let world = fixture().await;
-    let bench = CaseRunner::new(world);
-    let document = contract::document().await;
-    let routes = routes(world).await;
-    for row in parse(include_str!("rows.txt"), true, world) {
-        let (pattern, _) = contract::route_of(document, &row.request.target).unwrap();
-        let is_its = |route: &&Route| route.pattern == pattern && route.method == row.request.method;
-        let route = routes.iter().find(is_its).unwrap();
-        // The page's files ignore the headers of the API.
-        if pattern.starts_with("/page/") {
-            continue;
-        }
-        // For `/v1/txn`, skip the added errors 400 and 412. They concern the whole transaction, which is checked before
-        // any of its operations.
-        let is_early = |flaw: &Flaw| pattern == "/v1/txn" && matches!(flaw.status, 400 | 412);
-        for flaw in FLAWS.iter().filter(|flaw| flaw.applies_to(route) && !is_early(flaw)) {
-            if let Some(expected) = first((flaw.status, flaw.code), (row.status, row.code)) {
-                assert_refused(&bench, (flaw.put)(row.request.clone()), expected).await;
-            }
-        }
-    }
-}
-
-#[tokio::test]
 async fn order_of_two_route_specific_errors() {
     let world = fixture().await;
     let bench = CaseRunner::new(world);
     for case in parse(include_str!("order.txt"), true, world) {
         assert_refused(&bench, case.request, (case.status, case.code)).await;
+    }
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test]
+    async fn order_of_a_general_and_a_route_specific_error() {
+        let world = fixture().await;
+        let bench = CaseRunner::new(world);
+        let document = contract::document().await;
+        let routes = routes(world).await;
+        for row in parse(include_str!("rows.txt"), true, world) {
+            let (pattern, _) = contract::route_of(document, &row.request.target).unwrap();
+            let is_its = |route: &&Route| route.pattern == pattern && route.method == row.request.method;
+            let route = routes.iter().find(is_its).unwrap();
+            // The page's files ignore the headers of the API.
+            if pattern.starts_with("/page/") {
+                continue;
+            }
+            // For `/v1/txn`, skip the added errors 400 and 412. They concern the whole transaction, which is checked before
+            // any of its operations.
+            let is_early = |flaw: &Flaw| pattern == "/v1/txn" && matches!(flaw.status, 400 | 412);
+            for flaw in FLAWS.iter().filter(|flaw| flaw.applies_to(route) && !is_early(flaw)) {
+                if let Some(expected) = first((flaw.status, flaw.code), (row.status, row.code)) {
+                    assert_refused(&bench, (flaw.put)(row.request.clone()), expected).await;
+                }
+            }
+        }
     }
 }

@@ -444,73 +444,77 @@ fn other_operations_are_ignored() {
     assert!(judgement.counts.values().all(|count| *count == 0), "{judgement:?}");
 }
 
-/// Checks a million operations, alternating between sends and reads in ten rooms. One message is lost.
-#[test]
-fn a_million_operations_are_judged() {
-    use serde_json::json;
+mod long {
+    use super::*;
 
-    use crate::history::{Entry, History, Kind};
+    /// Checks a million operations, alternating between sends and reads in ten rooms. One message is lost.
+    #[test]
+    fn a_million_operations_are_judged() {
+        use serde_json::json;
 
-    const OPERATIONS: u64 = 1_000_000;
-    const ROOMS: u64 = 10;
-    let history = History::in_memory();
-    let clients: Vec<_> = (0..ROOMS).map(|_| history.new_client()).collect();
-    let room_of = |room: u64| Some(format!("room-{room}"));
-    let mut rooms: Vec<Vec<(u64, String)>> = vec![Vec::new(); ROOMS as usize];
-    for number in 0..OPERATIONS / ROOMS {
-        for (room, client) in clients.iter().enumerate() {
-            let text = format!("m{number}");
-            let (key, page) = (room_of(room as u64), &mut rooms[room]);
-            let is_read = number % 2 == 1;
-            let (f, value) = match is_read {
-                true => (history::READ, None),
-                false => (history::SEND, Some(json!(text))),
-            };
-            let begun = Entry {
-                key: key.clone(),
-                value,
-                ..Entry::default()
-            };
-            history.record(*client, Kind::Invoke, f, begun);
-            let shown = match is_read {
-                true => Some(json!(page[page.len().saturating_sub(5)..])),
-                false => {
-                    page.push((page.len() as u64 + 1, text));
-                    None
-                }
-            };
-            let end = Entry {
-                key,
-                value: shown,
-                seq: Some(page.len() as u64),
-                ..Entry::default()
-            };
-            history.record(*client, Kind::Ok, f, end);
+        use crate::history::{Entry, History, Kind};
+
+        const OPERATIONS: u64 = 1_000_000;
+        const ROOMS: u64 = 10;
+        let history = History::in_memory();
+        let clients: Vec<_> = (0..ROOMS).map(|_| history.new_client()).collect();
+        let room_of = |room: u64| Some(format!("room-{room}"));
+        let mut rooms: Vec<Vec<(u64, String)>> = vec![Vec::new(); ROOMS as usize];
+        for number in 0..OPERATIONS / ROOMS {
+            for (room, client) in clients.iter().enumerate() {
+                let text = format!("m{number}");
+                let (key, page) = (room_of(room as u64), &mut rooms[room]);
+                let is_read = number % 2 == 1;
+                let (f, value) = match is_read {
+                    true => (history::READ, None),
+                    false => (history::SEND, Some(json!(text))),
+                };
+                let begun = Entry {
+                    key: key.clone(),
+                    value,
+                    ..Entry::default()
+                };
+                history.record(*client, Kind::Invoke, f, begun);
+                let shown = match is_read {
+                    true => Some(json!(page[page.len().saturating_sub(5)..])),
+                    false => {
+                        page.push((page.len() as u64 + 1, text));
+                        None
+                    }
+                };
+                let end = Entry {
+                    key,
+                    value: shown,
+                    seq: Some(page.len() as u64),
+                    ..Entry::default()
+                };
+                history.record(*client, Kind::Ok, f, end);
+            }
         }
+        let lost = rooms[3].pop();
+        for (room, page) in rooms.iter().enumerate() {
+            let client = history.new_client();
+            let at = Entry {
+                key: room_of(room as u64),
+                node: Some(1),
+                ..Entry::default()
+            };
+            history.record(client, Kind::Invoke, history::DRAIN, at.clone());
+            let value = Some(json!(page));
+            history.record(client, Kind::Ok, history::DRAIN, Entry { value, ..at });
+        }
+        let events = history.events();
+        let begun = std::time::Instant::now();
+        let judgement = Rooms.check(&events).expect("it can be judged");
+        println!("{OPERATIONS} operations were judged in {:?}", begun.elapsed());
+        let (seq, text) = lost.expect("there was one");
+        assert!(
+            judgement.violations[0].contains(&format!("lost: {text:?}, acknowledged at seq {seq}")),
+            "{:?}",
+            judgement.violations
+        );
+        // The second violation is the read that saw the lost message.
+        assert_eq!(judgement.violations_total, 2, "{:?}", judgement.violations);
+        assert_eq!(judgement.counts["reads"], OPERATIONS / 2);
     }
-    let lost = rooms[3].pop();
-    for (room, page) in rooms.iter().enumerate() {
-        let client = history.new_client();
-        let at = Entry {
-            key: room_of(room as u64),
-            node: Some(1),
-            ..Entry::default()
-        };
-        history.record(client, Kind::Invoke, history::DRAIN, at.clone());
-        let value = Some(json!(page));
-        history.record(client, Kind::Ok, history::DRAIN, Entry { value, ..at });
-    }
-    let events = history.events();
-    let begun = std::time::Instant::now();
-    let judgement = Rooms.check(&events).expect("it can be judged");
-    println!("{OPERATIONS} operations were judged in {:?}", begun.elapsed());
-    let (seq, text) = lost.expect("there was one");
-    assert!(
-        judgement.violations[0].contains(&format!("lost: {text:?}, acknowledged at seq {seq}")),
-        "{:?}",
-        judgement.violations
-    );
-    // The second violation is the read that saw the lost message.
-    assert_eq!(judgement.violations_total, 2, "{:?}", judgement.violations);
-    assert_eq!(judgement.counts["reads"], OPERATIONS / 2);
 }

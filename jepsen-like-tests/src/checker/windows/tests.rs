@@ -113,26 +113,30 @@ fn a_write_that_is_answered_late_does_not_stop_the_search() {
     assert!(judgement.counts["windows"] >= 10, "{judgement:?}");
 }
 
-/// Guards against quadratic run time: comparing all pairs of these operations would exceed the test's time-out.
-#[test]
-fn a_long_history_is_decided() {
-    let mut script = HistoryBuilder::default();
-    let rounds: u64 = if crate::is_long_run() { 500_000 } else { 100_000 };
-    for n in 0..rounds {
-        let (at, key) = (10 * n, if n % 2 == 0 { "k" } else { "l" });
-        script
-            .begin(1, at, WRITE, key)
-            .value(n.to_string())
-            .begin(2, at + 1, READ_REGISTER, key);
-        script.end(1, at + 5, Kind::Ok).rev(n + 1);
-        script.end(2, at + 6, Kind::Ok).value(n.to_string()).rev(n + 1);
+mod long {
+    use super::*;
+
+    /// Guards against quadratic run time: comparing all pairs of these operations would exceed the test's time-out.
+    #[test]
+    fn a_long_history_is_decided() {
+        let mut script = HistoryBuilder::default();
+        let rounds: u64 = if crate::is_long_run() { 500_000 } else { 100_000 };
+        for n in 0..rounds {
+            let (at, key) = (10 * n, if n % 2 == 0 { "k" } else { "l" });
+            script
+                .begin(1, at, WRITE, key)
+                .value(n.to_string())
+                .begin(2, at + 1, READ_REGISTER, key);
+            script.end(1, at + 5, Kind::Ok).rev(n + 1);
+            script.end(2, at + 6, Kind::Ok).value(n.to_string()).rev(n + 1);
+        }
+        let events = script.events();
+        let judgement = windows(&events);
+        assert_eq!(
+            (judgement.violations_total, judgement.counts["operations"]),
+            (0, 2 * rounds)
+        );
     }
-    let events = script.events();
-    let judgement = windows(&events);
-    assert_eq!(
-        (judgement.violations_total, judgement.counts["operations"]),
-        (0, 2 * rounds)
-    );
 }
 
 /// A client's request to the register, with the delays until it is applied and until the response arrives.

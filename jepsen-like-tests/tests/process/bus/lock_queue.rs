@@ -43,76 +43,80 @@ struct Hold {
     released: Instant,
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_failover() {
-    let cluster = Arc::new(Cluster::options().start().await.unwrap());
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
-    cluster.create_room(1, "served").await.unwrap();
-    let leader = cluster.leader().await.unwrap();
-    // Waiters at a node that dies are dropped from the queue, so all wait at the followers.
-    let others = cluster.others(leader);
-    let first = cluster.expect(leader, acquire("first", false), 200).await.unwrap();
+mod long {
+    use super::*;
 
-    let mut rng = ChaCha8Rng::seed_from_u64(1);
-    let shared: Vec<bool> = (0..WAITERS).map(|_| rng.random_bool(0.6)).collect();
-    let (mut waiters, mut turn_of) = (JoinSet::new(), Vec::new());
-    for (turn, modes) in shared.chunk_by(|one, next| *one && *next).enumerate() {
-        let together = Arc::new(Barrier::new(modes.len()));
-        for is_shared in modes {
-            let position = turn_of.len();
-            turn_of.push(turn);
-            let waiter = Waiter {
-                cluster: cluster.clone(),
-                position,
-                node: others[position % others.len()],
-                is_shared: *is_shared,
-                together: together.clone(),
-                kills: (position == WAITERS / 2).then_some(leader),
-            };
-            waiters.spawn(Box::pin(waiter.take_turn()));
-            // Poll without sleeping, because this wait happens 200 times.
-            let begun = Instant::now();
-            while read_lock(&cluster, leader).await["waiters"] != position + 1 {
-                assert!(
-                    begun.elapsed() < WAIT_LIMIT,
-                    "{position} does not wait: {:?}",
-                    waiters.try_join_next()
-                );
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_failover() {
+        let cluster = Arc::new(Cluster::options().start().await.unwrap());
+        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+        cluster.create_room(1, "served").await.unwrap();
+        let leader = cluster.leader().await.unwrap();
+        // Waiters at a node that dies are dropped from the queue, so all wait at the followers.
+        let others = cluster.others(leader);
+        let first = cluster.expect(leader, acquire("first", false), 200).await.unwrap();
+
+        let mut rng = ChaCha8Rng::seed_from_u64(1);
+        let shared: Vec<bool> = (0..WAITERS).map(|_| rng.random_bool(0.6)).collect();
+        let (mut waiters, mut turn_of) = (JoinSet::new(), Vec::new());
+        for (turn, modes) in shared.chunk_by(|one, next| *one && *next).enumerate() {
+            let together = Arc::new(Barrier::new(modes.len()));
+            for is_shared in modes {
+                let position = turn_of.len();
+                turn_of.push(turn);
+                let waiter = Waiter {
+                    cluster: cluster.clone(),
+                    position,
+                    node: others[position % others.len()],
+                    is_shared: *is_shared,
+                    together: together.clone(),
+                    kills: (position == WAITERS / 2).then_some(leader),
+                };
+                waiters.spawn(Box::pin(waiter.take_turn()));
+                // Poll without sleeping, because this wait happens 200 times.
+                let begun = Instant::now();
+                while read_lock(&cluster, leader).await["waiters"] != position + 1 {
+                    assert!(
+                        begun.elapsed() < WAIT_LIMIT,
+                        "{position} does not wait: {:?}",
+                        waiters.try_join_next()
+                    );
+                }
             }
         }
-    }
-    settle(&cluster, leader, release(token_of(&first).unwrap()), 204)
-        .await
-        .unwrap();
-    let mut holds = Vec::new();
-    while let Some(hold) = tokio::time::timeout(WAIT_LIMIT, waiters.join_next())
-        .await
-        .expect("the queue moves")
-    {
-        holds.push(hold.unwrap().unwrap());
-    }
-    assert!(!cluster.node(leader).process().is_running());
-
-    holds.sort_by_key(|hold| hold.position);
-    for (position, hold) in holds.iter().enumerate() {
-        for earlier in &holds[..position] {
-            let is_apart = turn_of[earlier.position] == turn_of[position] || earlier.released <= hold.granted;
-            assert!(earlier.token < hold.token && is_apart, "{hold:?} after {earlier:?}");
+        settle(&cluster, leader, release(token_of(&first).unwrap()), 204)
+            .await
+            .unwrap();
+        let mut holds = Vec::new();
+        while let Some(hold) = tokio::time::timeout(WAIT_LIMIT, waiters.join_next())
+            .await
+            .expect("the queue moves")
+        {
+            holds.push(hold.unwrap().unwrap());
         }
+        assert!(!cluster.node(leader).process().is_running());
+
+        holds.sort_by_key(|hold| hold.position);
+        for (position, hold) in holds.iter().enumerate() {
+            for earlier in &holds[..position] {
+                let is_apart = turn_of[earlier.position] == turn_of[position] || earlier.released <= hold.granted;
+                assert!(earlier.token < hold.token && is_apart, "{hold:?} after {earlier:?}");
+            }
+        }
+        let lock = read_lock(&cluster, others[0]).await;
+        assert_eq!((&lock["holders"], &lock["waiters"]), (&json!([]), &json!(0)), "{lock}");
+        assert_eq!(lock["last_token"], holds[WAITERS - 1].token, "nobody was served again");
+        // The writes guarded by the lock show the order in which the store granted it.
+        let now = cluster.expect(others[0], Call::get(LOCK), 200).await.unwrap();
+        let written = whole_room(&cluster, others[0], "served", &now.position().unwrap())
+            .await
+            .unwrap();
+        let turns: Vec<usize> = written
+            .iter()
+            .map(|(_, text)| turn_of[text.parse::<usize>().unwrap()])
+            .collect();
+        assert_eq!(turns, turn_of);
     }
-    let lock = read_lock(&cluster, others[0]).await;
-    assert_eq!((&lock["holders"], &lock["waiters"]), (&json!([]), &json!(0)), "{lock}");
-    assert_eq!(lock["last_token"], holds[WAITERS - 1].token, "nobody was served again");
-    // The writes guarded by the lock show the order in which the store granted it.
-    let now = cluster.expect(others[0], Call::get(LOCK), 200).await.unwrap();
-    let written = whole_room(&cluster, others[0], "served", &now.position().unwrap())
-        .await
-        .unwrap();
-    let turns: Vec<usize> = written
-        .iter()
-        .map(|(_, text)| turn_of[text.parse::<usize>().unwrap()])
-        .collect();
-    assert_eq!(turns, turn_of);
 }
 
 impl Waiter {

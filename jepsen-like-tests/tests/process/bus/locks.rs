@@ -32,84 +32,6 @@ struct Hold {
     ends: Instant,
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_contend_through_failovers_with_a_clock_an_hour_ahead() {
-    let mut options = Cluster::options().nodes(5);
-    let clock = SkewedClock::off_by("+3600");
-    match &clock {
-        Some(clock) => options = options.skewed_clock(2, clock.clone()),
-        None => {
-            println!("SKIPPED locks::wrong_clock: libfaketime is not installed (Debian: faketime)")
-        }
-    }
-    let cluster = Arc::new(options.start().await.unwrap());
-    cluster.create_room(1, "stage").await.unwrap();
-    let stop = Arc::new(AtomicBool::new(false));
-    let holds = Arc::new(AtomicU64::new(0));
-    let contend = join_all((0..2).map(|number| {
-        let client = Contender {
-            cluster: cluster.clone(),
-            number,
-            attempts: 0,
-            holds: holds.clone(),
-        };
-        client.contend(stop.clone())
-    }));
-
-    let more_holds = async |count: u64| {
-        let wanted = holds.load(Ordering::Relaxed) + count;
-        let reached = async || match holds.load(Ordering::Relaxed) {
-            held if held >= wanted => Ok(()),
-            held => Err(format!("held {held} of {wanted} times")),
-        };
-        eventually("the lock changes hands", WAIT, reached).await.unwrap();
-    };
-    let faults = async {
-        more_holds(4).await;
-        // Let node 2, whose wall clock is wrong, lead for a while.
-        let transfer = Call::post("/v1/cluster/transfer", &json!({ "to": 2 }));
-        let transferred = async || cluster.expect(1, transfer.clone(), 200).await;
-        eventually("node 2 leads", WAIT_LIMIT, transferred).await.unwrap();
-        more_holds(6).await;
-        for _ in 0..3 {
-            let leader = cluster.leader().await.unwrap();
-            cluster.kill(leader).await.unwrap();
-            cluster.leader_after(leader).await.unwrap();
-            more_holds(4).await;
-            cluster.restart(leader).unwrap();
-            cluster.wait_all_ready().await.unwrap();
-        }
-        stop.store(true, Ordering::Relaxed);
-    };
-    let (clients, ()) = tokio::join!(contend, faults);
-    let mut all: Vec<Hold> = clients.into_iter().flat_map(Result::unwrap).collect();
-
-    all.sort_by_key(|hold| hold.token);
-    assert!(all.windows(2).all(|pair| pair[0].token < pair[1].token), "{all:#?}");
-    for pair in all.windows(2) {
-        // The lock was never granted while the previous holder could still rely on it.
-        assert!(
-            pair[1].granted >= pair[0].ends,
-            "{:?} too early, after {:?}",
-            pair[1],
-            pair[0]
-        );
-    }
-    for client in 0..2 {
-        assert!(all.iter().filter(|hold| hold.client == client).count() >= 5, "{all:#?}");
-    }
-    // The writes made under the lock are in token order.
-    let tokens = written_tokens(&cluster).await.unwrap();
-    assert!(tokens.is_sorted() && tokens.len() >= all.len(), "{tokens:?}");
-    let verified = cluster.expect(1, Call::get("/v1/cluster/verify"), 200).await.unwrap();
-    for node in verified.json().unwrap()["nodes"].as_array().unwrap() {
-        assert!(
-            node["hash"].is_string() && node["differs"] == json!(false),
-            "{verified}"
-        );
-    }
-}
-
 struct Contender {
     cluster: Arc<Cluster>,
     number: u64,
@@ -415,4 +337,86 @@ async fn a_leader_that_was_cut_off_drops_no_waiters() {
         granted.expect_status(200).unwrap().json().unwrap()["owner"],
         json!("waiter")
     );
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn two_contend_through_failovers_with_a_clock_an_hour_ahead() {
+        let mut options = Cluster::options().nodes(5);
+        let clock = SkewedClock::off_by("+3600");
+        match &clock {
+            Some(clock) => options = options.skewed_clock(2, clock.clone()),
+            None => {
+                println!("SKIPPED locks::wrong_clock: libfaketime is not installed (Debian: faketime)")
+            }
+        }
+        let cluster = Arc::new(options.start().await.unwrap());
+        cluster.create_room(1, "stage").await.unwrap();
+        let stop = Arc::new(AtomicBool::new(false));
+        let holds = Arc::new(AtomicU64::new(0));
+        let contend = join_all((0..2).map(|number| {
+            let client = Contender {
+                cluster: cluster.clone(),
+                number,
+                attempts: 0,
+                holds: holds.clone(),
+            };
+            client.contend(stop.clone())
+        }));
+
+        let more_holds = async |count: u64| {
+            let wanted = holds.load(Ordering::Relaxed) + count;
+            let reached = async || match holds.load(Ordering::Relaxed) {
+                held if held >= wanted => Ok(()),
+                held => Err(format!("held {held} of {wanted} times")),
+            };
+            eventually("the lock changes hands", WAIT, reached).await.unwrap();
+        };
+        let faults = async {
+            more_holds(4).await;
+            // Let node 2, whose wall clock is wrong, lead for a while.
+            let transfer = Call::post("/v1/cluster/transfer", &json!({ "to": 2 }));
+            let transferred = async || cluster.expect(1, transfer.clone(), 200).await;
+            eventually("node 2 leads", WAIT_LIMIT, transferred).await.unwrap();
+            more_holds(6).await;
+            for _ in 0..3 {
+                let leader = cluster.leader().await.unwrap();
+                cluster.kill(leader).await.unwrap();
+                cluster.leader_after(leader).await.unwrap();
+                more_holds(4).await;
+                cluster.restart(leader).unwrap();
+                cluster.wait_all_ready().await.unwrap();
+            }
+            stop.store(true, Ordering::Relaxed);
+        };
+        let (clients, ()) = tokio::join!(contend, faults);
+        let mut all: Vec<Hold> = clients.into_iter().flat_map(Result::unwrap).collect();
+
+        all.sort_by_key(|hold| hold.token);
+        assert!(all.windows(2).all(|pair| pair[0].token < pair[1].token), "{all:#?}");
+        for pair in all.windows(2) {
+            // The lock was never granted while the previous holder could still rely on it.
+            assert!(
+                pair[1].granted >= pair[0].ends,
+                "{:?} too early, after {:?}",
+                pair[1],
+                pair[0]
+            );
+        }
+        for client in 0..2 {
+            assert!(all.iter().filter(|hold| hold.client == client).count() >= 5, "{all:#?}");
+        }
+        // The writes made under the lock are in token order.
+        let tokens = written_tokens(&cluster).await.unwrap();
+        assert!(tokens.is_sorted() && tokens.len() >= all.len(), "{tokens:?}");
+        let verified = cluster.expect(1, Call::get("/v1/cluster/verify"), 200).await.unwrap();
+        for node in verified.json().unwrap()["nodes"].as_array().unwrap() {
+            assert!(
+                node["hash"].is_string() && node["differs"] == json!(false),
+                "{verified}"
+            );
+        }
+    }
 }

@@ -124,65 +124,69 @@ impl Reader {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stream_delivers_each_edit_once_while_the_leader_dies() {
-    let cluster = Cluster::options().start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
-    cluster.create_room(1, "hall").await.unwrap();
-    for seq in 1..=KEYED {
-        let call = Call::post(messages("hall"), &json!({ "text": format!("first {seq}") }));
-        cluster.expect(1, call, 201).await.unwrap();
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_stream_delivers_each_edit_once_while_the_leader_dies() {
+        let cluster = Cluster::options().start().await.unwrap();
+        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+        cluster.create_room(1, "hall").await.unwrap();
+        for seq in 1..=KEYED {
+            let call = Call::post(messages("hall"), &json!({ "text": format!("first {seq}") }));
+            cluster.expect(1, call, 201).await.unwrap();
+        }
+        let keyed = edit(KEYED, "edited under a key", "keyed");
+        let answered = send_until_status(&cluster, &keyed, 200).await;
+        let mut written = Changes::default();
+        written.edited(KEYED, "edited under a key", &answered);
+
+        // The stream delivers all messages first, and then their changes, starting with the edit above.
+        let mut reader = Reader::default();
+        reader.read(&cluster, 1, KEYED as usize).await;
+        let (stop, done) = (AtomicBool::new(false), AtomicUsize::new(0));
+        let leader = cluster.leader().await.unwrap();
+        let meanwhile = async {
+            let (nodes, cuts) = (cluster.ids(), [1, 2, 3, 5, 8, 13]);
+            for turn in 0..60_usize {
+                if turn == 30 {
+                    cluster.kill(leader).await.unwrap();
+                }
+                let node = nodes[turn % nodes.len()];
+                if turn < 30 || node != leader {
+                    reader.read(&cluster, node, cuts[turn % cuts.len()]).await;
+                }
+            }
+            // A client that missed the response can retry the edit at any node and gets the original response.
+            for node in cluster.others(leader) {
+                let again = cluster.expect(node, keyed.clone(), 200).await.unwrap();
+                let replayed = again.header("Idempotency-Replayed");
+                assert_eq!(replayed, Some("true"), "node {node}: {again}");
+                assert_eq!(again.body, answered.body, "node {node}");
+                assert_eq!(again.header("ETag"), answered.header("ETag"), "node {node}");
+            }
+            let before = done.load(Ordering::Relaxed);
+            eventually("edits go on without the old leader", WAIT_LIMIT, async || {
+                match done.load(Ordering::Relaxed) - before {
+                    100.. => Ok(()),
+                    done => Err(format!("{done} of 100")),
+                }
+            })
+            .await
+            .unwrap();
+            stop.store(true, Ordering::Relaxed);
+        };
+        let (written, ()) = tokio::join!(write(&cluster, written, &stop, &done), meanwhile);
+        cluster.restart(leader).unwrap();
+        cluster.wait_all_ready().await.unwrap();
+
+        // Read the remaining events from the restarted node.
+        let total = KEYED as usize + written.changes.len();
+        let missing = total.saturating_sub(reader.delivered.len());
+        reader.read(&cluster, leader, missing).await;
+        judge(&cluster, &reader.delivered, &written).await;
+        cluster.verify().await.unwrap();
     }
-    let keyed = edit(KEYED, "edited under a key", "keyed");
-    let answered = send_until_status(&cluster, &keyed, 200).await;
-    let mut written = Changes::default();
-    written.edited(KEYED, "edited under a key", &answered);
-
-    // The stream delivers all messages first, and then their changes, starting with the edit above.
-    let mut reader = Reader::default();
-    reader.read(&cluster, 1, KEYED as usize).await;
-    let (stop, done) = (AtomicBool::new(false), AtomicUsize::new(0));
-    let leader = cluster.leader().await.unwrap();
-    let meanwhile = async {
-        let (nodes, cuts) = (cluster.ids(), [1, 2, 3, 5, 8, 13]);
-        for turn in 0..60_usize {
-            if turn == 30 {
-                cluster.kill(leader).await.unwrap();
-            }
-            let node = nodes[turn % nodes.len()];
-            if turn < 30 || node != leader {
-                reader.read(&cluster, node, cuts[turn % cuts.len()]).await;
-            }
-        }
-        // A client that missed the response can retry the edit at any node and gets the original response.
-        for node in cluster.others(leader) {
-            let again = cluster.expect(node, keyed.clone(), 200).await.unwrap();
-            let replayed = again.header("Idempotency-Replayed");
-            assert_eq!(replayed, Some("true"), "node {node}: {again}");
-            assert_eq!(again.body, answered.body, "node {node}");
-            assert_eq!(again.header("ETag"), answered.header("ETag"), "node {node}");
-        }
-        let before = done.load(Ordering::Relaxed);
-        eventually("edits go on without the old leader", WAIT_LIMIT, async || {
-            match done.load(Ordering::Relaxed) - before {
-                100.. => Ok(()),
-                done => Err(format!("{done} of 100")),
-            }
-        })
-        .await
-        .unwrap();
-        stop.store(true, Ordering::Relaxed);
-    };
-    let (written, ()) = tokio::join!(write(&cluster, written, &stop, &done), meanwhile);
-    cluster.restart(leader).unwrap();
-    cluster.wait_all_ready().await.unwrap();
-
-    // Read the remaining events from the restarted node.
-    let total = KEYED as usize + written.changes.len();
-    let missing = total.saturating_sub(reader.delivered.len());
-    reader.read(&cluster, leader, missing).await;
-    judge(&cluster, &reader.delivered, &written).await;
-    cluster.verify().await.unwrap();
 }
 
 /// Checks that each acknowledged change was delivered once and in order, and that applying the events gives the texts

@@ -56,64 +56,68 @@ impl Reader {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_feed_has_every_message_of_all_rooms_while_the_leader_dies() {
-    let cluster = Arc::new(Cluster::options().start().await.unwrap());
-    let chat = Chat::begin(cluster.clone(), &ROOMS).await.unwrap();
-    cluster.create_user(1, "ann").await.unwrap();
-    for room in ROOMS {
-        let join = Call::new(reqwest::Method::PUT, format!("/v1/rooms/{room}/members/ann"));
-        cluster.expect(1, join.json(&json!({})), 201).await.unwrap();
-    }
-    // This write waits until the new cluster has raised its cluster version. Before that, the cluster would refuse the
-    // reads below.
-    let kept = Call::new(reqwest::Method::PUT, "/v1/me/data/theme").as_user("ann");
-    cluster
-        .expect(1, kept.json(&json!({ "value": "dark" })), 204)
-        .await
-        .unwrap();
-    let overview = Call::get("/v1/overview").as_user("ann");
-    let overview = cluster.expect(2, overview, 200).await.unwrap().json().unwrap();
-    assert_eq!(overview["rooms"].as_array().unwrap().len(), ROOMS.len());
-    let mut reader = Reader {
-        position: overview["position"].as_str().unwrap().to_owned(),
-        received: BTreeMap::new(),
-    };
+mod long {
+    use super::*;
 
-    let load = Load::start(&chat, &cluster.ids(), 2, 0);
-    let (cuts, nodes) = ([1, 5, 20, 60], cluster.ids());
-    let mut killed = None;
-    for turn in 0..40_usize {
-        if turn == 20 {
-            let leader = cluster.leader().await.unwrap();
-            cluster.kill(leader).await.unwrap();
-            chat.history.fault("kill", Some(leader));
-            killed = Some(leader);
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_feed_has_every_message_of_all_rooms_while_the_leader_dies() {
+        let cluster = Arc::new(Cluster::options().start().await.unwrap());
+        let chat = Chat::begin(cluster.clone(), &ROOMS).await.unwrap();
+        cluster.create_user(1, "ann").await.unwrap();
+        for room in ROOMS {
+            let join = Call::new(reqwest::Method::PUT, format!("/v1/rooms/{room}/members/ann"));
+            cluster.expect(1, join.json(&json!({})), 201).await.unwrap();
         }
-        let node = nodes[turn % nodes.len()];
-        match reader.read(&cluster, node, cuts[turn % cuts.len()]).await {
-            Err(error) if killed != Some(node) => panic!("node {node}, in turn {turn}: {error:#}"),
-            // A dead node refuses connections.
-            _ => {}
-        }
-    }
-    let killed = killed.unwrap();
-    chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
-    load.stop().await.unwrap();
-    cluster.restart(killed).unwrap();
-    cluster.wait_all_ready().await.unwrap();
-    chat.drain_and_check().await.unwrap();
+        // This write waits until the new cluster has raised its cluster version. Before that, the cluster would refuse the
+        // reads below.
+        let kept = Call::new(reqwest::Method::PUT, "/v1/me/data/theme").as_user("ann");
+        cluster
+            .expect(1, kept.json(&json!({ "value": "dark" })), 204)
+            .await
+            .unwrap();
+        let overview = Call::get("/v1/overview").as_user("ann");
+        let overview = cluster.expect(2, overview, 200).await.unwrap().json().unwrap();
+        assert_eq!(overview["rooms"].as_array().unwrap().len(), ROOMS.len());
+        let mut reader = Reader {
+            position: overview["position"].as_str().unwrap().to_owned(),
+            received: BTreeMap::new(),
+        };
 
-    // Read the remaining messages from the restarted node.
-    let now = cluster.expect(killed, Call::get("/v1/rooms"), 200).await.unwrap();
-    let position = now.position().unwrap();
-    let mut said = BTreeMap::new();
-    for room in ROOMS {
-        let messages = whole_room(&cluster, killed, room, &position).await.unwrap();
-        said.extend(messages.into_iter().map(|(seq, text)| ((room.to_owned(), seq), text)));
+        let load = Load::start(&chat, &cluster.ids(), 2, 0);
+        let (cuts, nodes) = ([1, 5, 20, 60], cluster.ids());
+        let mut killed = None;
+        for turn in 0..40_usize {
+            if turn == 20 {
+                let leader = cluster.leader().await.unwrap();
+                cluster.kill(leader).await.unwrap();
+                chat.history.fault("kill", Some(leader));
+                killed = Some(leader);
+            }
+            let node = nodes[turn % nodes.len()];
+            match reader.read(&cluster, node, cuts[turn % cuts.len()]).await {
+                Err(error) if killed != Some(node) => panic!("node {node}, in turn {turn}: {error:#}"),
+                // A dead node refuses connections.
+                _ => {}
+            }
+        }
+        let killed = killed.unwrap();
+        chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
+        load.stop().await.unwrap();
+        cluster.restart(killed).unwrap();
+        cluster.wait_all_ready().await.unwrap();
+        chat.drain_and_check().await.unwrap();
+
+        // Read the remaining messages from the restarted node.
+        let now = cluster.expect(killed, Call::get("/v1/rooms"), 200).await.unwrap();
+        let position = now.position().unwrap();
+        let mut said = BTreeMap::new();
+        for room in ROOMS {
+            let messages = whole_room(&cluster, killed, room, &position).await.unwrap();
+            said.extend(messages.into_iter().map(|(seq, text)| ((room.to_owned(), seq), text)));
+        }
+        while reader.received.len() < said.len() {
+            reader.read(&cluster, killed, 1).await.unwrap();
+        }
+        assert_eq!(reader.received, said);
     }
-    while reader.received.len() < said.len() {
-        reader.read(&cluster, killed, 1).await.unwrap();
-    }
-    assert_eq!(reader.received, said);
 }

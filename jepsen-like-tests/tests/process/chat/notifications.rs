@@ -102,48 +102,52 @@ async fn expect(browser: &Browser, texts: &[&str]) {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn web_push_arrives_once_despite_a_killed_leader() {
-    let (cluster, browsers) = start().await;
-    let texts = ["sent by the old leader", "茶 for the new one", "after all"];
-    let all_have = async |count| {
-        for browser in &browsers {
-            expect(browser, &texts[..count]).await;
-        }
-    };
-    run(&cluster, &["send", "tea", texts[0]]).await;
-    all_have(1).await;
+mod long {
+    use super::*;
 
-    let leader = cluster.leader().await.unwrap();
-    let send = Call::post("/v1/rooms/tea/messages", &json!({ "text": texts[1] }));
-    cluster.expect(leader, send, 201).await.unwrap();
-    cluster.kill(leader).await.unwrap();
-    all_have(2).await;
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn web_push_arrives_once_despite_a_killed_leader() {
+        let (cluster, browsers) = start().await;
+        let texts = ["sent by the old leader", "茶 for the new one", "after all"];
+        let all_have = async |count| {
+            for browser in &browsers {
+                expect(browser, &texts[..count]).await;
+            }
+        };
+        run(&cluster, &["send", "tea", texts[0]]).await;
+        all_have(1).await;
 
-    // The old leader leads again. Only the log tells it which notifications were sent while it was down.
-    cluster.restart(leader).unwrap();
-    cluster.wait_all_ready().await.unwrap();
-    cluster.transfer(leader, Some(leader)).await.unwrap();
-    run(&cluster, &["send", "tea", texts[2]]).await;
-    all_have(3).await;
-    cluster.verify().await.unwrap();
-}
+        let leader = cluster.leader().await.unwrap();
+        let send = Call::post("/v1/rooms/tea/messages", &json!({ "text": texts[1] }));
+        cluster.expect(leader, send, 201).await.unwrap();
+        cluster.kill(leader).await.unwrap();
+        all_have(2).await;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_feed_on_another_node_suppresses_notifications_until_that_node_dies() {
-    let (cluster, [ann, bob]) = start().await;
-    let follower = cluster.others(cluster.leader().await.unwrap())[0];
-    let (url, call) = (cluster.node(follower).url(), Call::get("/v1/stream").as_user("ann"));
-    let feed = Stream::open(cluster.http(), &url, call).await.unwrap();
-    assert!(feed.is_ok());
-    run(&cluster, &["send", "tea", "open"]).await;
-    expect(&bob, &["open"]).await;
-    cluster.kill(follower).await.unwrap();
-    run(&cluster, &["send", "tea", "closed"]).await;
-    expect(&ann, &["closed"]).await;
+        // The old leader leads again. Only the log tells it which notifications were sent while it was down.
+        cluster.restart(leader).unwrap();
+        cluster.wait_all_ready().await.unwrap();
+        cluster.transfer(leader, Some(leader)).await.unwrap();
+        run(&cluster, &["send", "tea", texts[2]]).await;
+        all_have(3).await;
+        cluster.verify().await.unwrap();
+    }
 
-    let list = ["notify", "list", "--as", "ann"];
-    assert!(run(&cluster, &list).await.contains("laptop"));
-    run(&cluster, &["notify", "remove", "laptop", "--as", "ann"]).await;
-    assert!(!run(&cluster, &list).await.contains("laptop"));
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_feed_on_another_node_suppresses_notifications_until_that_node_dies() {
+        let (cluster, [ann, bob]) = start().await;
+        let follower = cluster.others(cluster.leader().await.unwrap())[0];
+        let (url, call) = (cluster.node(follower).url(), Call::get("/v1/stream").as_user("ann"));
+        let feed = Stream::open(cluster.http(), &url, call).await.unwrap();
+        assert!(feed.is_ok());
+        run(&cluster, &["send", "tea", "open"]).await;
+        expect(&bob, &["open"]).await;
+        cluster.kill(follower).await.unwrap();
+        run(&cluster, &["send", "tea", "closed"]).await;
+        expect(&ann, &["closed"]).await;
+
+        let list = ["notify", "list", "--as", "ann"];
+        assert!(run(&cluster, &list).await.contains("laptop"));
+        run(&cluster, &["notify", "remove", "laptop", "--as", "ann"]).await;
+        assert!(!run(&cluster, &list).await.contains("laptop"));
+    }
 }

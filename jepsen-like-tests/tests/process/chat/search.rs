@@ -24,110 +24,6 @@ const IMPORT_TIMEOUT: Duration = Duration::from_secs(120);
 type MessageRef = (String, u64);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn words_of_chat_logs_are_found_where_a_scan_finds_them() {
-    let cluster = begin(1, &[]).await;
-    let mut lines: Vec<(MessageRef, BTreeSet<String>)> = Vec::new();
-    for (number, log) in sample_logs::logs(cluster.folder()).iter().enumerate() {
-        let room = format!("log-{number}");
-        let import = cluster.cli(&["import", "irc", log.to_str().unwrap(), "--room", &room]);
-        assert_eq!(cli::run(import, IMPORT_TIMEOUT).await.unwrap().code, Some(0));
-        let now = cluster.expect(1, Call::get(messages(&room)), 200).await.unwrap();
-        for (seq, text) in whole_room(&cluster, 1, &room, &now.position().unwrap()).await.unwrap() {
-            lines.push(((room.clone(), seq), plain_words(&text)));
-        }
-    }
-    let words = lines.iter().flat_map(|(_, words)| words);
-    for word in sample_words(
-        words
-            .filter(|word| word.is_ascii() && (1..100).contains(&word.len()))
-            .cloned(),
-    ) {
-        let scanned = lines.iter().filter(|(_, words)| words.contains(&word));
-        let scanned: BTreeSet<MessageRef> = scanned.map(|(position, _)| position.clone()).collect();
-        assert_eq!(found(&cluster, 1, &word.to_uppercase()).await, scanned, "{word}");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn chinese_is_found_where_a_scan_finds_it() {
-    let cluster = begin(1, &[]).await;
-    let lines = send_chinese(&cluster).await;
-    // Test equally many words of one, two, three and four characters.
-    for length in 1..=4 {
-        let mut words = Vec::new();
-        for run in lines
-            .iter()
-            .flat_map(|line| line.split(|c| !('一'..='龥').contains(&c)))
-        {
-            words.extend(Vec::from_iter(run.chars()).windows(length).map(String::from_iter));
-        }
-        for word in &sample_words(words)[..WORDS / 4] {
-            assert_eq!(found(&cluster, 1, word).await, scan(&lines, word), "{word}");
-        }
-    }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_index_is_kept_over_a_restart_and_built_again_if_it_is_lost() {
-    let cluster = begin(3, &[]).await;
-    let mut lines = send_chinese(&cluster).await;
-    for id in cluster.ids() {
-        assert_eq!(found(&cluster, id, "龙井").await, scan(&lines, "龙井"));
-    }
-    let leader = cluster.leader().await.unwrap();
-    let id = cluster.others(leader)[0];
-    let node = cluster.node(id);
-    let dir = node.data().join("search");
-    for (round, mishap) in ["none", "deleted", "json", "term", "foreign"].into_iter().enumerate() {
-        cluster.kill(id).await.unwrap();
-        match mishap {
-            "none" => {}
-            "deleted" => fs::remove_dir_all(&dir).unwrap(),
-            "foreign" => {
-                fs::remove_dir_all(&dir).unwrap();
-                fs::rename(cluster.node(leader).data().join("search"), &dir).unwrap();
-            }
-            ending => {
-                let files = fs::read_dir(&dir).unwrap().map(|file| file.unwrap().path());
-                for file in files.filter(|file| file.extension() == Some(ending.as_ref())) {
-                    let mut bytes = fs::read(&file).unwrap();
-                    bytes.iter_mut().skip(30).take(1).for_each(|byte| *byte ^= 1);
-                    fs::write(file, bytes).unwrap();
-                }
-            }
-        }
-        lines[round] = "改喝龙井".to_owned();
-        let edit = Call::new(Method::PATCH, format!("{}/{}", messages("hall"), round + 1));
-        cluster
-            .expect(leader, edit.json(&json!({"text": lines[round]})), 200)
-            .await
-            .unwrap();
-        let logged = node.process().log_bytes();
-        cluster.restart(id).unwrap();
-        cluster.wait_ready(&[id]).await.unwrap();
-        assert_eq!(found(&cluster, id, "龙井").await, scan(&lines, "龙井"), "{mishap}");
-        let reported = eventually(
-            "the metric and the log show the index's state",
-            WAIT_LIMIT,
-            async || {
-                let count = cluster.metric(id, "quorate_search_messages").await?;
-                let log = node.process().log_since(logged);
-                let was_built = log.contains("the search index is built") || log.contains("will be rebuilt");
-                anyhow::ensure!(
-                    count as usize == lines.len() && was_built == (mishap != "none"),
-                    "{mishap}: {count}, {log}"
-                );
-                Ok(())
-            },
-        );
-        reported.await.unwrap();
-    }
-    assert_eq!(found(&cluster, leader, "龙井").await, scan(&lines, "龙井"));
-    cluster.verify().await.unwrap();
-    assert!(cluster.terminate(id, WAIT_LIMIT).await.unwrap().success());
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_first_search_after_a_failover_is_complete() {
     let cluster = begin(3, &[]).await;
     let old = cluster.leader().await.unwrap();
@@ -186,6 +82,114 @@ async fn with_search_off_the_index_is_removed() {
     let refused = cluster.expect(1, Call::get("/v1/search?q=tea"), 409).await.unwrap();
     assert!(refused.to_string().contains("--search off"), "{refused}");
     assert!(!dir.exists());
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn words_of_chat_logs_are_found_where_a_scan_finds_them() {
+        let cluster = begin(1, &[]).await;
+        let mut lines: Vec<(MessageRef, BTreeSet<String>)> = Vec::new();
+        for (number, log) in sample_logs::logs(cluster.folder()).iter().enumerate() {
+            let room = format!("log-{number}");
+            let import = cluster.cli(&["import", "irc", log.to_str().unwrap(), "--room", &room]);
+            assert_eq!(cli::run(import, IMPORT_TIMEOUT).await.unwrap().code, Some(0));
+            let now = cluster.expect(1, Call::get(messages(&room)), 200).await.unwrap();
+            for (seq, text) in whole_room(&cluster, 1, &room, &now.position().unwrap()).await.unwrap() {
+                lines.push(((room.clone(), seq), plain_words(&text)));
+            }
+        }
+        let words = lines.iter().flat_map(|(_, words)| words);
+        for word in sample_words(
+            words
+                .filter(|word| word.is_ascii() && (1..100).contains(&word.len()))
+                .cloned(),
+        ) {
+            let scanned = lines.iter().filter(|(_, words)| words.contains(&word));
+            let scanned: BTreeSet<MessageRef> = scanned.map(|(position, _)| position.clone()).collect();
+            assert_eq!(found(&cluster, 1, &word.to_uppercase()).await, scanned, "{word}");
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn chinese_is_found_where_a_scan_finds_it() {
+        let cluster = begin(1, &[]).await;
+        let lines = send_chinese(&cluster).await;
+        // Test equally many words of one, two, three and four characters.
+        for length in 1..=4 {
+            let mut words = Vec::new();
+            for run in lines
+                .iter()
+                .flat_map(|line| line.split(|c| !('一'..='龥').contains(&c)))
+            {
+                words.extend(Vec::from_iter(run.chars()).windows(length).map(String::from_iter));
+            }
+            for word in &sample_words(words)[..WORDS / 4] {
+                assert_eq!(found(&cluster, 1, word).await, scan(&lines, word), "{word}");
+            }
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn an_index_is_kept_over_a_restart_and_built_again_if_it_is_lost() {
+        let cluster = begin(3, &[]).await;
+        let mut lines = send_chinese(&cluster).await;
+        for id in cluster.ids() {
+            assert_eq!(found(&cluster, id, "龙井").await, scan(&lines, "龙井"));
+        }
+        let leader = cluster.leader().await.unwrap();
+        let id = cluster.others(leader)[0];
+        let node = cluster.node(id);
+        let dir = node.data().join("search");
+        for (round, mishap) in ["none", "deleted", "json", "term", "foreign"].into_iter().enumerate() {
+            cluster.kill(id).await.unwrap();
+            match mishap {
+                "none" => {}
+                "deleted" => fs::remove_dir_all(&dir).unwrap(),
+                "foreign" => {
+                    fs::remove_dir_all(&dir).unwrap();
+                    fs::rename(cluster.node(leader).data().join("search"), &dir).unwrap();
+                }
+                ending => {
+                    let files = fs::read_dir(&dir).unwrap().map(|file| file.unwrap().path());
+                    for file in files.filter(|file| file.extension() == Some(ending.as_ref())) {
+                        let mut bytes = fs::read(&file).unwrap();
+                        bytes.iter_mut().skip(30).take(1).for_each(|byte| *byte ^= 1);
+                        fs::write(file, bytes).unwrap();
+                    }
+                }
+            }
+            lines[round] = "改喝龙井".to_owned();
+            let edit = Call::new(Method::PATCH, format!("{}/{}", messages("hall"), round + 1));
+            cluster
+                .expect(leader, edit.json(&json!({"text": lines[round]})), 200)
+                .await
+                .unwrap();
+            let logged = node.process().log_bytes();
+            cluster.restart(id).unwrap();
+            cluster.wait_ready(&[id]).await.unwrap();
+            assert_eq!(found(&cluster, id, "龙井").await, scan(&lines, "龙井"), "{mishap}");
+            let reported = eventually(
+                "the metric and the log show the index's state",
+                WAIT_LIMIT,
+                async || {
+                    let count = cluster.metric(id, "quorate_search_messages").await?;
+                    let log = node.process().log_since(logged);
+                    let was_built = log.contains("the search index is built") || log.contains("will be rebuilt");
+                    anyhow::ensure!(
+                        count as usize == lines.len() && was_built == (mishap != "none"),
+                        "{mishap}: {count}, {log}"
+                    );
+                    Ok(())
+                },
+            );
+            reported.await.unwrap();
+        }
+        assert_eq!(found(&cluster, leader, "龙井").await, scan(&lines, "龙井"));
+        cluster.verify().await.unwrap();
+        assert!(cluster.terminate(id, WAIT_LIMIT).await.unwrap().success());
+    }
 }
 
 async fn begin(nodes: u64, args: &[&str]) -> Cluster {

@@ -14,18 +14,6 @@ use tokio::io::AsyncWriteExt;
 use crate::WAIT_LIMIT;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_reader_ends_with_the_final_text_though_the_leader_and_the_writers_node_die() {
-    let (cluster, tokens) = (Cluster::options().start().await.unwrap(), 450);
-    let (readings, took) = write_through_kills(&cluster, tokens, 3).await.unwrap();
-    for reading in readings {
-        assert_eq!(reading.texts[&1], text(tokens));
-        assert!(reading.checkpoints as u64 <= took.as_secs() / 2, "{reading:?}");
-        assert!(reading.states.len() > reading.checkpoints + 1, "no delta came");
-    }
-    cluster.verify().await.unwrap();
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_command_line_streams_its_input_until_it_is_stopped_or_interrupted() {
     let cluster = Cluster::options().start().await.unwrap();
     let position = prepare(&cluster, 1).await.unwrap();
@@ -89,4 +77,20 @@ async fn the_command_line_streams_its_input_until_it_is_stopped_or_interrupted()
     };
     assert_eq!(text, "a new answer");
     assert_eq!(finish(second, WAIT_LIMIT).await.unwrap().code, Some(0));
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn every_reader_ends_with_the_final_text_though_the_leader_and_the_writers_node_die() {
+        let (cluster, tokens) = (Cluster::options().start().await.unwrap(), 450);
+        let (readings, took) = write_through_kills(&cluster, tokens, 3).await.unwrap();
+        for reading in readings {
+            assert_eq!(reading.texts[&1], text(tokens));
+            assert!(reading.checkpoints as u64 <= took.as_secs() / 2, "{reading:?}");
+            assert!(reading.states.len() > reading.checkpoints + 1, "no delta came");
+        }
+        cluster.verify().await.unwrap();
+    }
 }

@@ -64,55 +64,6 @@ impl Reader {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stream_resumes_on_other_nodes_while_the_leader_dies() {
-    let cluster = Arc::new(Cluster::options().start().await.unwrap());
-    let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    let load = Load::start(&chat, &cluster.ids(), 2, 0);
-
-    let mut reader = Reader::default();
-    // Disconnect after 1, 2, 3, … messages, and resume on the next node each time.
-    let cuts = [1, 2, 3, 5, 8, 13];
-    let nodes = cluster.ids();
-    let mut killed = None;
-    for turn in 0..60_usize {
-        if turn == 30 {
-            let leader = cluster.leader().await.unwrap();
-            cluster.kill(leader).await.unwrap();
-            chat.history.fault("kill", Some(leader));
-            killed = Some(leader);
-        }
-        let node = nodes[turn % nodes.len()];
-        match reader.read(&cluster, node, cuts[turn % cuts.len()]).await {
-            Err(error) if killed != Some(node) => panic!("node {node}, in turn {turn}: {error:#}"),
-            // A dead node refuses connections.
-            _ => {}
-        }
-    }
-    let killed = killed.unwrap();
-    chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
-    load.stop().await.unwrap();
-    cluster.restart(killed).unwrap();
-    cluster.wait_all_ready().await.unwrap();
-    chat.drain_and_check().await.unwrap();
-
-    // Read the remaining messages from the restarted node.
-    let position = cluster
-        .expect(killed, Call::get("/v1/rooms"), 200)
-        .await
-        .unwrap()
-        .position()
-        .unwrap();
-    let room = whole_room(&cluster, killed, "hall", &position).await.unwrap();
-    reader
-        .read(&cluster, killed, room.len() - reader.delivered.len())
-        .await
-        .unwrap();
-    let seqs: Vec<u64> = reader.delivered.iter().map(|(seq, _)| *seq).collect();
-    ensure_consecutive(&seqs, room.len() as u64).unwrap();
-    assert_eq!(reader.delivered, room);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stream_resumes_after_any_message_on_any_node() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
@@ -217,6 +168,59 @@ async fn a_stream_resumes_from_a_bookmark() {
     let mut resumed = open(&cluster, 3, resume_after(&bookmark.id)).await;
     let event = resumed.next_named("message", WAIT_LIMIT).await.unwrap().unwrap();
     assert_eq!(event.data["text"], "after the bookmark");
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_stream_resumes_on_other_nodes_while_the_leader_dies() {
+        let cluster = Arc::new(Cluster::options().start().await.unwrap());
+        let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
+        let load = Load::start(&chat, &cluster.ids(), 2, 0);
+
+        let mut reader = Reader::default();
+        // Disconnect after 1, 2, 3, … messages, and resume on the next node each time.
+        let cuts = [1, 2, 3, 5, 8, 13];
+        let nodes = cluster.ids();
+        let mut killed = None;
+        for turn in 0..60_usize {
+            if turn == 30 {
+                let leader = cluster.leader().await.unwrap();
+                cluster.kill(leader).await.unwrap();
+                chat.history.fault("kill", Some(leader));
+                killed = Some(leader);
+            }
+            let node = nodes[turn % nodes.len()];
+            match reader.read(&cluster, node, cuts[turn % cuts.len()]).await {
+                Err(error) if killed != Some(node) => panic!("node {node}, in turn {turn}: {error:#}"),
+                // A dead node refuses connections.
+                _ => {}
+            }
+        }
+        let killed = killed.unwrap();
+        chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
+        load.stop().await.unwrap();
+        cluster.restart(killed).unwrap();
+        cluster.wait_all_ready().await.unwrap();
+        chat.drain_and_check().await.unwrap();
+
+        // Read the remaining messages from the restarted node.
+        let position = cluster
+            .expect(killed, Call::get("/v1/rooms"), 200)
+            .await
+            .unwrap()
+            .position()
+            .unwrap();
+        let room = whole_room(&cluster, killed, "hall", &position).await.unwrap();
+        reader
+            .read(&cluster, killed, room.len() - reader.delivered.len())
+            .await
+            .unwrap();
+        let seqs: Vec<u64> = reader.delivered.iter().map(|(seq, _)| *seq).collect();
+        ensure_consecutive(&seqs, room.len() as u64).unwrap();
+        assert_eq!(reader.delivered, room);
+    }
 }
 
 async fn open(cluster: &Cluster, node: u64, call: Call) -> Stream {

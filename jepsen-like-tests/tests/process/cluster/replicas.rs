@@ -112,89 +112,6 @@ async fn replicas_serve_everything_and_make_no_majority() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_paused_and_a_distant_replica_hold_nothing_up() {
-    let cluster = Cluster::options().breakable_links().serve_args(&LOG_ARGS);
-    let cluster = cluster.start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
-    cluster.create_room(1, "hall").await.unwrap();
-    for id in [4, 5] {
-        cluster.add_replica(id).await.unwrap();
-    }
-    for (from, to) in (1..=3).flat_map(|voter| [(voter, 5), (5, voter)]) {
-        let delay = Duration::from_millis(100)..Duration::from_millis(120);
-        let impairment = Impairment { delay, corrupt: 0.0 };
-        cluster.network().set_link_quality(from, to, impairment);
-    }
-    cluster.pause(4).unwrap();
-    for id in [4, 5] {
-        let promote = Call::post(format!("/v1/cluster/nodes/{id}/promote"), &json!({}));
-        let writes = async {
-            loop {
-                say(&cluster, 1, "the distant replica acknowledges this").await;
-            }
-        };
-        let refused = tokio::select! {
-            refused = cluster.expect(1, promote, 409) => refused,
-            never = writes => never,
-        };
-        assert!(refused.unwrap().to_string().contains("does not answer"));
-    }
-
-    fill(&cluster, 1, "hall", 3 * LOG_BYTES_MAX, 1).await.unwrap();
-    for _ in 0..100 {
-        say(&cluster, 1, "the newest entries are always kept").await;
-    }
-    purge(&cluster, &[1, 2, 3]).await;
-
-    // Neither does a replica that is announced and never started.
-    let absent = cluster.registration(&NewNode::new(7), None);
-    cluster
-        .expect(1, Call::post("/v1/cluster/replicas", &absent), 202)
-        .await
-        .unwrap();
-    let leader = cluster.leader_among(&[1, 2, 3]).await.unwrap();
-    let old = leader % 3 + 1;
-    cluster.kill(old).await.unwrap();
-    cluster.replace(old, &NewNode::new(6)).await.unwrap();
-    say(&cluster, 5, "from far away").await;
-
-    cluster.resume(4).unwrap();
-    cluster.wait_all_ready().await.unwrap();
-    assert_reads(&cluster, 4, &format!("{}?limit=1", messages("hall")), "from far away").await;
-    cluster.verify().await.unwrap();
-    let log = cluster.node(leader).process().log_since(0);
-    assert!(
-        !log.lines()
-            .any(|line| line.contains("node 5 is") && line.contains("ms away")),
-        "a replica's distance is no reason for longer timers"
-    );
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replica_that_is_cut_off_ends_its_streams() {
-    let cluster = Cluster::options().nodes(1).breakable_links().start().await.unwrap();
-    cluster.create_room(1, "hall").await.unwrap();
-    cluster.add_replica(2).await.unwrap();
-    let url = cluster.node(2).url();
-    let opened = Stream::open(cluster.http(), &url, Call::get("/v1/rooms/hall/stream")).await;
-    let mut stream = opened.unwrap().unwrap();
-    let socket = TcpStream::connect(cluster.node(2).address()).await.unwrap();
-    let (mut socket, _) = client_async(url.replace("http", "ws") + "/v1/ws", socket)
-        .await
-        .unwrap();
-    cluster.network().isolate(2);
-    let ended = async {
-        assert!(stream.next_named("message", WAIT_LIMIT).await.unwrap().is_none());
-        loop {
-            if let Message::Close(frame) = socket.next().await.unwrap().unwrap() {
-                return frame.unwrap().reason;
-            }
-        }
-    };
-    assert_eq!(tokio::time::timeout(WAIT_LIMIT, ended).await.unwrap(), "not_ready");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_takes_the_place_of_a_dead_voter_and_can_lead() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
@@ -225,4 +142,91 @@ async fn a_replica_takes_the_place_of_a_dead_voter_and_can_lead() {
     cluster.add_replica(5).await.unwrap();
     cluster.remove(5).await.unwrap();
     assert_eq!(node_of(&cluster.membership(4).await.unwrap(), 5), None);
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_paused_and_a_distant_replica_hold_nothing_up() {
+        let cluster = Cluster::options().breakable_links().serve_args(&LOG_ARGS);
+        let cluster = cluster.start().await.unwrap();
+        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+        cluster.create_room(1, "hall").await.unwrap();
+        for id in [4, 5] {
+            cluster.add_replica(id).await.unwrap();
+        }
+        for (from, to) in (1..=3).flat_map(|voter| [(voter, 5), (5, voter)]) {
+            let delay = Duration::from_millis(100)..Duration::from_millis(120);
+            let impairment = Impairment { delay, corrupt: 0.0 };
+            cluster.network().set_link_quality(from, to, impairment);
+        }
+        cluster.pause(4).unwrap();
+        for id in [4, 5] {
+            let promote = Call::post(format!("/v1/cluster/nodes/{id}/promote"), &json!({}));
+            let writes = async {
+                loop {
+                    say(&cluster, 1, "the distant replica acknowledges this").await;
+                }
+            };
+            let refused = tokio::select! {
+                refused = cluster.expect(1, promote, 409) => refused,
+                never = writes => never,
+            };
+            assert!(refused.unwrap().to_string().contains("does not answer"));
+        }
+
+        fill(&cluster, 1, "hall", 3 * LOG_BYTES_MAX, 1).await.unwrap();
+        for _ in 0..100 {
+            say(&cluster, 1, "the newest entries are always kept").await;
+        }
+        purge(&cluster, &[1, 2, 3]).await;
+
+        // Neither does a replica that is announced and never started.
+        let absent = cluster.registration(&NewNode::new(7), None);
+        cluster
+            .expect(1, Call::post("/v1/cluster/replicas", &absent), 202)
+            .await
+            .unwrap();
+        let leader = cluster.leader_among(&[1, 2, 3]).await.unwrap();
+        let old = leader % 3 + 1;
+        cluster.kill(old).await.unwrap();
+        cluster.replace(old, &NewNode::new(6)).await.unwrap();
+        say(&cluster, 5, "from far away").await;
+
+        cluster.resume(4).unwrap();
+        cluster.wait_all_ready().await.unwrap();
+        assert_reads(&cluster, 4, &format!("{}?limit=1", messages("hall")), "from far away").await;
+        cluster.verify().await.unwrap();
+        let log = cluster.node(leader).process().log_since(0);
+        assert!(
+            !log.lines()
+                .any(|line| line.contains("node 5 is") && line.contains("ms away")),
+            "a replica's distance is no reason for longer timers"
+        );
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_replica_that_is_cut_off_ends_its_streams() {
+        let cluster = Cluster::options().nodes(1).breakable_links().start().await.unwrap();
+        cluster.create_room(1, "hall").await.unwrap();
+        cluster.add_replica(2).await.unwrap();
+        let url = cluster.node(2).url();
+        let opened = Stream::open(cluster.http(), &url, Call::get("/v1/rooms/hall/stream")).await;
+        let mut stream = opened.unwrap().unwrap();
+        let socket = TcpStream::connect(cluster.node(2).address()).await.unwrap();
+        let (mut socket, _) = client_async(url.replace("http", "ws") + "/v1/ws", socket)
+            .await
+            .unwrap();
+        cluster.network().isolate(2);
+        let ended = async {
+            assert!(stream.next_named("message", WAIT_LIMIT).await.unwrap().is_none());
+            loop {
+                if let Message::Close(frame) = socket.next().await.unwrap().unwrap() {
+                    return frame.unwrap().reason;
+                }
+            }
+        };
+        assert_eq!(tokio::time::timeout(WAIT_LIMIT, ended).await.unwrap(), "not_ready");
+    }
 }

@@ -194,35 +194,6 @@ async fn a_node_with_writes_that_the_cluster_lost_stops_and_keeps_them() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_snapshot_does_not_overwrite_writes_that_the_cluster_lost() {
-    let scenario = Scenario::new().await;
-    let Scenario {
-        cluster,
-        leader,
-        stale,
-        away,
-        ..
-    } = &scenario;
-    scenario.lose_the_last_messages().await;
-    fill(cluster, *away, "hall", 2 * LOG_BYTES_MAX, 1).await.unwrap();
-    // A node keeps its newest 64 entries, however large they are.
-    for _ in 0..64 {
-        cluster.wait_writable(*away, "hall").await.unwrap();
-    }
-    purge(cluster, &[*stale, *away]).await;
-    // Restart the nodes, so that they know the history of leader changes only from their files.
-    for id in [*stale, *away] {
-        cluster.terminate(id, WAIT_LIMIT).await.unwrap();
-        cluster.restart(id).unwrap();
-    }
-    cluster.wait_writable(*away, "hall").await.unwrap();
-
-    cluster.restart(*leader).unwrap();
-    let said = exit_error(cluster.node(*leader).process()).await;
-    assert!(said.contains("has lost acknowledged writes"), "{said}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_clone_does_not_take_the_place_of_a_node_that_answers() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
@@ -277,6 +248,39 @@ async fn an_empty_node_under_a_removed_id_exits_with_the_reason() {
     node.process().start().unwrap();
     let said = exit_error(node.process()).await;
     assert!(said.contains("node 3 was removed from the cluster"), "{said}");
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_snapshot_does_not_overwrite_writes_that_the_cluster_lost() {
+        let scenario = Scenario::new().await;
+        let Scenario {
+            cluster,
+            leader,
+            stale,
+            away,
+            ..
+        } = &scenario;
+        scenario.lose_the_last_messages().await;
+        fill(cluster, *away, "hall", 2 * LOG_BYTES_MAX, 1).await.unwrap();
+        // A node keeps its newest 64 entries, however large they are.
+        for _ in 0..64 {
+            cluster.wait_writable(*away, "hall").await.unwrap();
+        }
+        purge(cluster, &[*stale, *away]).await;
+        // Restart the nodes, so that they know the history of leader changes only from their files.
+        for id in [*stale, *away] {
+            cluster.terminate(id, WAIT_LIMIT).await.unwrap();
+            cluster.restart(id).unwrap();
+        }
+        cluster.wait_writable(*away, "hall").await.unwrap();
+
+        cluster.restart(*leader).unwrap();
+        let said = exit_error(cluster.node(*leader).process()).await;
+        assert!(said.contains("has lost acknowledged writes"), "{said}");
+    }
 }
 
 /// Starts node `id` with this directory on free ports, and returns its process and URL. `others` is the rest of its

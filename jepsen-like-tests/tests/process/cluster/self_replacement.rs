@@ -98,48 +98,52 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
     expect_voters(&cluster, [1, 3, 302]).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_with_a_new_id_returns_to_its_original_id_when_the_cluster_is_restored() {
-    let options = Cluster::options().serve_args(&["--replace-if-empty"]);
-    let cluster = options.start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
-    cluster.create_room(1, "hall").await.unwrap();
-    let destination = cluster.folder().join("backups");
-    quorate(&cluster, &["backup", "create", path_str(&destination)], 0).await;
+mod long {
+    use super::*;
 
-    // The operator forgets to wipe node 3, so node 2 learns from it that its id is taken.
-    lose_disk(&cluster, 1).await;
-    lose_disk(&cluster, 2).await;
-    cluster.restart(2).unwrap();
-    eventually("the node has a new id", WAIT_LIMIT, async || {
-        supervise(&cluster);
-        let log = cluster.node(2).process().log_since(0);
-        log.contains("joining the cluster").then_some(()).ok_or(log)
-    })
-    .await
-    .unwrap();
-    lose_disk(&cluster, 3).await;
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_node_with_a_new_id_returns_to_its_original_id_when_the_cluster_is_restored() {
+        let options = Cluster::options().serve_args(&["--replace-if-empty"]);
+        let cluster = options.start().await.unwrap();
+        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+        cluster.create_room(1, "hall").await.unwrap();
+        let destination = cluster.folder().join("backups");
+        quorate(&cluster, &["backup", "create", path_str(&destination)], 0).await;
 
-    let first = cluster.node(1);
-    let restore = [
-        "backup",
-        "restore",
-        path_str(&destination),
-        "--data-dir",
-        path_str(first.data()),
-    ];
-    quorate(&cluster, &restore, 0).await;
-    cluster.restart(1).unwrap();
-    eventually("the restored node says what it waits for", WAIT_LIMIT, async || {
-        cluster.expect(1, Call::get("/livez"), 200).await?;
-        let answer = cluster.expect(1, Call::get("/readyz"), 503).await?;
-        anyhow::ensure!(answer.to_string().contains("the nodes [2, 3]"), "{answer}");
-        Ok(())
-    })
-    .await
-    .unwrap();
+        // The operator forgets to wipe node 3, so node 2 learns from it that its id is taken.
+        lose_disk(&cluster, 1).await;
+        lose_disk(&cluster, 2).await;
+        cluster.restart(2).unwrap();
+        eventually("the node has a new id", WAIT_LIMIT, async || {
+            supervise(&cluster);
+            let log = cluster.node(2).process().log_since(0);
+            log.contains("joining the cluster").then_some(()).ok_or(log)
+        })
+        .await
+        .unwrap();
+        lose_disk(&cluster, 3).await;
 
-    cluster.restart(3).unwrap();
-    expect_voters(&cluster, [1, 2, 3]).await;
-    cluster.expect(2, Call::get("/v1/rooms/hall"), 200).await.unwrap();
+        let first = cluster.node(1);
+        let restore = [
+            "backup",
+            "restore",
+            path_str(&destination),
+            "--data-dir",
+            path_str(first.data()),
+        ];
+        quorate(&cluster, &restore, 0).await;
+        cluster.restart(1).unwrap();
+        eventually("the restored node says what it waits for", WAIT_LIMIT, async || {
+            cluster.expect(1, Call::get("/livez"), 200).await?;
+            let answer = cluster.expect(1, Call::get("/readyz"), 503).await?;
+            anyhow::ensure!(answer.to_string().contains("the nodes [2, 3]"), "{answer}");
+            Ok(())
+        })
+        .await
+        .unwrap();
+
+        cluster.restart(3).unwrap();
+        expect_voters(&cluster, [1, 2, 3]).await;
+        cluster.expect(2, Call::get("/v1/rooms/hall"), 200).await.unwrap();
+    }
 }

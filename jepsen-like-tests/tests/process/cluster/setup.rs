@@ -147,64 +147,68 @@ async fn each_refusal_names_its_cause_and_leaves_nothing_behind() {
     refuses(&format!("join {token}"), "another cluster").await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_upgrade_waits_for_its_delay_or_for_finish() {
-    for end in ["upgrade finish --yes", "upgrade delay 2s"] {
-        let [one] = machines();
-        one.init("--set cluster_version_max=5").await;
-        one.kill().await;
-        let settings = one.read("quorate.toml").replace("cluster_version_max = 5", "");
-        std::fs::write(one.path("quorate.toml"), settings).unwrap();
-        one.node.start().unwrap();
-        let wait_status = async |words: &str| {
-            let look = async || {
-                let said = one.run("upgrade status").await;
-                said.contains(words).then_some(()).ok_or(said)
-            };
-            eventually(words, WAIT_LIMIT, look).await.unwrap();
-        };
-        wait_status("version 5, held until").await;
-        one.run(end).await;
-        wait_status(&format!("version {}, not held", crate::CLUSTER_VERSION)).await;
-    }
-}
+mod long {
+    use super::*;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_without_tls_adopts_the_keys_and_then_takes_a_token() {
-    let [old @ .., new] = machines::<4>();
-    let entry = |(machine, id): (&Machine, u64)| format!("{id}={0}:7200=http://{0}:7100", machine.ip);
-    let list = old.iter().zip(1..).map(entry).collect::<Vec<_>>().join(",");
-    let start = |index: usize, more: &str| {
-        let (machine, id) = (&old[index], index + 1);
-        let (ip, data) = (machine.ip, machine.path("data"));
-        let settings = format!(
-            "id = {id}\ndata_dir = {data:?}\nclient_addr = '{ip}:7100'\npeer_addr = '{ip}:7200'\ninitial_cluster = '{list}'\n{more}"
-        );
-        std::fs::create_dir_all(data).unwrap();
-        std::fs::write(machine.path("quorate.toml"), settings).unwrap();
-        machine.node.start().unwrap();
-    };
-    (0..3).for_each(|index| start(index, ""));
-    old[0]
-        .run(&format!("room create tea --endpoints http://{}:7100", old[0].ip))
-        .await;
-    old[0].run("init --adopt --dir node").await;
-    for is_optional in [true, false] {
-        for (index, machine) in old.iter().enumerate() {
-            if !machine.path("keys").exists() {
-                machine
-                    .run(&machine.here(&format!("join {}", old[0].token("--adopt").await)))
-                    .await;
-            }
-            machine.kill().await;
-            start(
-                index,
-                &format!("keys_dir = {:?}\ntls_optional = {is_optional}", machine.path("keys")),
-            );
-            machine.wait_roles(THREE).await;
-            machine.run("send tea hello").await;
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn an_upgrade_waits_for_its_delay_or_for_finish() {
+        for end in ["upgrade finish --yes", "upgrade delay 2s"] {
+            let [one] = machines();
+            one.init("--set cluster_version_max=5").await;
+            one.kill().await;
+            let settings = one.read("quorate.toml").replace("cluster_version_max = 5", "");
+            std::fs::write(one.path("quorate.toml"), settings).unwrap();
+            one.node.start().unwrap();
+            let wait_status = async |words: &str| {
+                let look = async || {
+                    let said = one.run("upgrade status").await;
+                    said.contains(words).then_some(()).ok_or(said)
+                };
+                eventually(words, WAIT_LIMIT, look).await.unwrap();
+            };
+            wait_status("version 5, held until").await;
+            one.run(end).await;
+            wait_status(&format!("version {}, not held", crate::CLUSTER_VERSION)).await;
         }
     }
-    new.join(&old[2].token("--replica").await).await;
-    new.wait_roles(&format!("{THREE}, 4 learner")).await;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_cluster_without_tls_adopts_the_keys_and_then_takes_a_token() {
+        let [old @ .., new] = machines::<4>();
+        let entry = |(machine, id): (&Machine, u64)| format!("{id}={0}:7200=http://{0}:7100", machine.ip);
+        let list = old.iter().zip(1..).map(entry).collect::<Vec<_>>().join(",");
+        let start = |index: usize, more: &str| {
+            let (machine, id) = (&old[index], index + 1);
+            let (ip, data) = (machine.ip, machine.path("data"));
+            let settings = format!(
+                "id = {id}\ndata_dir = {data:?}\nclient_addr = '{ip}:7100'\npeer_addr = '{ip}:7200'\ninitial_cluster = '{list}'\n{more}"
+            );
+            std::fs::create_dir_all(data).unwrap();
+            std::fs::write(machine.path("quorate.toml"), settings).unwrap();
+            machine.node.start().unwrap();
+        };
+        (0..3).for_each(|index| start(index, ""));
+        old[0]
+            .run(&format!("room create tea --endpoints http://{}:7100", old[0].ip))
+            .await;
+        old[0].run("init --adopt --dir node").await;
+        for is_optional in [true, false] {
+            for (index, machine) in old.iter().enumerate() {
+                if !machine.path("keys").exists() {
+                    machine
+                        .run(&machine.here(&format!("join {}", old[0].token("--adopt").await)))
+                        .await;
+                }
+                machine.kill().await;
+                start(
+                    index,
+                    &format!("keys_dir = {:?}\ntls_optional = {is_optional}", machine.path("keys")),
+                );
+                machine.wait_roles(THREE).await;
+                machine.run("send tea hello").await;
+            }
+        }
+        new.join(&old[2].token("--replica").await).await;
+        new.wait_roles(&format!("{THREE}, 4 learner")).await;
+    }
 }

@@ -82,73 +82,6 @@ async fn assert_held_back_by(cluster: &Cluster, older: &[u64]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_rolling_upgrade_raises_the_version_at_its_end_and_there_is_no_way_back() {
-    let build = Build {
-        folder: tempfile::tempdir().unwrap(),
-    };
-    build.older();
-    let config = build.file().display().to_string();
-    let options = Cluster::options().serve_args(&["--config", &config]);
-    let cluster = Arc::new(options.start().await.unwrap());
-    let chat = Chat::begin(cluster.clone(), &["harbour", "hall"]).await.unwrap();
-    let load = Load::start(&chat, &cluster.ids(), 4, 1);
-    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
-    assert_held_back_by(&cluster, &[1, 2, 3]).await;
-
-    build.newer();
-    let mut older = cluster.ids();
-    while let Some(id) = older.pop() {
-        assert_eq!(versions(&cluster).await, [1, 1, 1]);
-        chat.history.fault("upgrade", Some(id));
-        let status = cluster.terminate(id, WAIT_LIMIT).await.unwrap();
-        assert_eq!(status.code(), Some(0), "node {id}: {status}");
-        cluster.restart(id).unwrap();
-        cluster.wait_ready(&[id]).await.unwrap();
-        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
-        if !older.is_empty() {
-            cluster.leader().await.unwrap();
-            assert_held_back_by(&cluster, &older).await;
-        }
-        assert_states_are_equal(&cluster).await;
-    }
-    eventually("the version rises by itself", WAIT_LIMIT, async || {
-        let versions = versions(&cluster).await;
-        versions
-            .iter()
-            .all(|version| *version == CLUSTER_VERSION)
-            .then_some(())
-            .ok_or(format!("{versions:?}"))
-    })
-    .await
-    .unwrap();
-    assert_states_are_equal(&cluster).await;
-
-    // Downgrade one node. It exits with the reason, and the other nodes keep working.
-    let leader = cluster.leader().await.unwrap();
-    let back = cluster.others(leader)[0];
-    chat.history.fault("downgrade", Some(back));
-    cluster.terminate(back, WAIT_LIMIT).await.unwrap();
-    build.older();
-    cluster.restart(back).unwrap();
-    let node = cluster.node(back);
-    let process = node.process();
-    let ended = process.wait_exit(WAIT_LIMIT).await.unwrap();
-    assert!(!ended.success(), "{ended}");
-    let log = process.log_tail(4 << 10);
-    let why = format!("the cluster is at version {CLUSTER_VERSION}, but this build supports 1 to 1: use a newer build");
-    assert!(log.contains(&why), "{log}");
-    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
-
-    build.newer();
-    cluster.restart(back).unwrap();
-    cluster.wait_ready(&[back]).await.unwrap();
-    load.stop().await.unwrap();
-    assert_states_are_equal(&cluster).await;
-    let verdict = chat.drain_and_check().await.unwrap();
-    assert!(verdict.acknowledged >= 300, "too little happened: {verdict}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_held_upgrade_can_be_taken_back_until_it_is_finished() {
     let build = Build {
         folder: tempfile::tempdir().unwrap(),
@@ -185,4 +118,76 @@ async fn a_held_upgrade_can_be_taken_back_until_it_is_finished() {
     assert!(upgrade(&["finish"], 2).await.stderr.contains("--yes"));
     upgrade(&["finish", "--yes"], 0).await;
     assert_eq!(versions(&cluster).await, [CLUSTER_VERSION]);
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_rolling_upgrade_raises_the_version_at_its_end_and_there_is_no_way_back() {
+        let build = Build {
+            folder: tempfile::tempdir().unwrap(),
+        };
+        build.older();
+        let config = build.file().display().to_string();
+        let options = Cluster::options().serve_args(&["--config", &config]);
+        let cluster = Arc::new(options.start().await.unwrap());
+        let chat = Chat::begin(cluster.clone(), &["harbour", "hall"]).await.unwrap();
+        let load = Load::start(&chat, &cluster.ids(), 4, 1);
+        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
+        assert_held_back_by(&cluster, &[1, 2, 3]).await;
+
+        build.newer();
+        let mut older = cluster.ids();
+        while let Some(id) = older.pop() {
+            assert_eq!(versions(&cluster).await, [1, 1, 1]);
+            chat.history.fault("upgrade", Some(id));
+            let status = cluster.terminate(id, WAIT_LIMIT).await.unwrap();
+            assert_eq!(status.code(), Some(0), "node {id}: {status}");
+            cluster.restart(id).unwrap();
+            cluster.wait_ready(&[id]).await.unwrap();
+            chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
+            if !older.is_empty() {
+                cluster.leader().await.unwrap();
+                assert_held_back_by(&cluster, &older).await;
+            }
+            assert_states_are_equal(&cluster).await;
+        }
+        eventually("the version rises by itself", WAIT_LIMIT, async || {
+            let versions = versions(&cluster).await;
+            versions
+                .iter()
+                .all(|version| *version == CLUSTER_VERSION)
+                .then_some(())
+                .ok_or(format!("{versions:?}"))
+        })
+        .await
+        .unwrap();
+        assert_states_are_equal(&cluster).await;
+
+        // Downgrade one node. It exits with the reason, and the other nodes keep working.
+        let leader = cluster.leader().await.unwrap();
+        let back = cluster.others(leader)[0];
+        chat.history.fault("downgrade", Some(back));
+        cluster.terminate(back, WAIT_LIMIT).await.unwrap();
+        build.older();
+        cluster.restart(back).unwrap();
+        let node = cluster.node(back);
+        let process = node.process();
+        let ended = process.wait_exit(WAIT_LIMIT).await.unwrap();
+        assert!(!ended.success(), "{ended}");
+        let log = process.log_tail(4 << 10);
+        let why =
+            format!("the cluster is at version {CLUSTER_VERSION}, but this build supports 1 to 1: use a newer build");
+        assert!(log.contains(&why), "{log}");
+        chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
+
+        build.newer();
+        cluster.restart(back).unwrap();
+        cluster.wait_ready(&[back]).await.unwrap();
+        load.stop().await.unwrap();
+        assert_states_are_equal(&cluster).await;
+        let verdict = chat.drain_and_check().await.unwrap();
+        assert!(verdict.acknowledged >= 300, "too little happened: {verdict}");
+    }
 }

@@ -121,30 +121,6 @@ async fn messages_are_sent_over_websockets() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn read_workloads_read_previously_sent_messages() {
-    let cluster = Cluster::options().start().await.unwrap();
-    let rooms = "--clients 4 --rooms 2 --messages 60 --cleanup";
-    for (line, kind) in [
-        ("read", "read"),
-        ("read --level local --nodes followers --as nobody-at-all", ""),
-        ("history --limit 50", "page"),
-        ("history --limit 100 --level local", "page"),
-        ("history --page newest --connections 1", "page"),
-    ] {
-        if kind.is_empty() {
-            let refused = bench(&cluster, &format!("{line} {rooms}")).await;
-            assert_eq!(refused.code, Some(1), "that user is not there: {refused:?}");
-            continue;
-        }
-        let printed = measured(&cluster, &format!("{line} {rooms}")).await;
-        assert!(timed(&printed, kind).unwrap() > 0, "{printed}");
-    }
-    let printed = measured(&cluster, &format!("mixed --subscribers 4 {rooms}")).await;
-    assert!(timed(&printed, "poll").unwrap() > 0 && timed(&printed, "look").unwrap() > 0);
-    assert_eq!(count(&cluster, "rooms").await, 0);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn deliveries_and_hand_overs_are_timed() {
     let cluster = Cluster::options().start().await.unwrap();
     let printed = measured(&cluster, "streams --subscribers 6 --rooms 2 --rate 50").await;
@@ -163,32 +139,6 @@ async fn deliveries_and_hand_overs_are_timed() {
 
     let printed = measured(&cluster, "locks --owners 5").await;
     assert!(timed(&printed, "hand-over").unwrap() > 0, "{printed}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_gap_of_a_failover_is_found_and_nothing_is_lost() {
-    let cluster = Cluster::options().start().await.unwrap();
-    let line = "failover --transfer --rounds 2 --rate 200 --calm 300ms --rooms 2 --output json";
-    let output = bench(&cluster, line).await;
-    assert_eq!(output.code, Some(0), "{output:?}");
-    let printed: Value = serde_json::from_str(&output.stdout).unwrap();
-    let rounds = printed["rounds"].as_array().unwrap();
-    assert_eq!(rounds.len(), 2);
-    for round in rounds {
-        assert_ne!(round["leader_before"], round["leader_after"], "{round}");
-        assert!(
-            round["gap_ms"].as_f64().unwrap() > 0.0 && round["terms"].as_u64().unwrap() > 0,
-            "{round}"
-        );
-    }
-    assert_eq!(printed["lost"], 0);
-    assert!(printed["acknowledged"].as_u64().unwrap() > 100, "{printed}");
-
-    // If the kill command does nothing, the leader stays. The run must then fail instead of reporting a failover time.
-    let line = "failover --rounds 1 --calm 100ms --recover-within 1s --kill-command true";
-    let output = bench(&cluster, line).await;
-    assert_eq!(output.code, Some(1), "{output:?}");
-    assert!(output.stderr.contains("no node took over from node"), "{output:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -215,25 +165,79 @@ async fn failover_uses_the_given_kill_and_restart_commands() {
     assert!(printed["max_gap_ms"].as_f64().unwrap() > 50.0, "{printed}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn invalid_arguments_exit_with_2_and_an_unreachable_cluster_with_1() {
-    let cluster = Cluster::options().start().await.unwrap();
-    for line in [
-        "send --clients 0",
-        "send --idempotency-key k",
-        "send --over ws --http 2",
-        "streams --message-bytes 15",
-        "failover --transfer --rate 5",
-        "locks --owners 5000",
-        "send --members 2 --token secret",
-    ] {
-        let output = bench(&cluster, line).await;
-        assert_eq!(output.code, Some(2), "{line}: {output:?}");
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn read_workloads_read_previously_sent_messages() {
+        let cluster = Cluster::options().start().await.unwrap();
+        let rooms = "--clients 4 --rooms 2 --messages 60 --cleanup";
+        for (line, kind) in [
+            ("read", "read"),
+            ("read --level local --nodes followers --as nobody-at-all", ""),
+            ("history --limit 50", "page"),
+            ("history --limit 100 --level local", "page"),
+            ("history --page newest --connections 1", "page"),
+        ] {
+            if kind.is_empty() {
+                let refused = bench(&cluster, &format!("{line} {rooms}")).await;
+                assert_eq!(refused.code, Some(1), "that user is not there: {refused:?}");
+                continue;
+            }
+            let printed = measured(&cluster, &format!("{line} {rooms}")).await;
+            assert!(timed(&printed, kind).unwrap() > 0, "{printed}");
+        }
+        let printed = measured(&cluster, &format!("mixed --subscribers 4 {rooms}")).await;
+        assert!(timed(&printed, "poll").unwrap() > 0 && timed(&printed, "look").unwrap() > 0);
+        assert_eq!(count(&cluster, "rooms").await, 0);
     }
-    assert_eq!(count(&cluster, "rooms").await, 0, "nothing was made");
-    let args = ["bench", "send", "--endpoints", "http://127.0.0.1:9"];
-    let output = run(cluster.bare_cli(&args), BENCH_TIMEOUT + BENCH_TIMEOUT)
-        .await
-        .unwrap();
-    assert_eq!(output.code, Some(1), "{output:?}");
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_gap_of_a_failover_is_found_and_nothing_is_lost() {
+        let cluster = Cluster::options().start().await.unwrap();
+        let line = "failover --transfer --rounds 2 --rate 200 --calm 300ms --rooms 2 --output json";
+        let output = bench(&cluster, line).await;
+        assert_eq!(output.code, Some(0), "{output:?}");
+        let printed: Value = serde_json::from_str(&output.stdout).unwrap();
+        let rounds = printed["rounds"].as_array().unwrap();
+        assert_eq!(rounds.len(), 2);
+        for round in rounds {
+            assert_ne!(round["leader_before"], round["leader_after"], "{round}");
+            assert!(
+                round["gap_ms"].as_f64().unwrap() > 0.0 && round["terms"].as_u64().unwrap() > 0,
+                "{round}"
+            );
+        }
+        assert_eq!(printed["lost"], 0);
+        assert!(printed["acknowledged"].as_u64().unwrap() > 100, "{printed}");
+
+        // If the kill command does nothing, the leader stays. The run must then fail instead of reporting a failover time.
+        let line = "failover --rounds 1 --calm 100ms --recover-within 1s --kill-command true";
+        let output = bench(&cluster, line).await;
+        assert_eq!(output.code, Some(1), "{output:?}");
+        assert!(output.stderr.contains("no node took over from node"), "{output:?}");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn invalid_arguments_exit_with_2_and_an_unreachable_cluster_with_1() {
+        let cluster = Cluster::options().start().await.unwrap();
+        for line in [
+            "send --clients 0",
+            "send --idempotency-key k",
+            "send --over ws --http 2",
+            "streams --message-bytes 15",
+            "failover --transfer --rate 5",
+            "locks --owners 5000",
+            "send --members 2 --token secret",
+        ] {
+            let output = bench(&cluster, line).await;
+            assert_eq!(output.code, Some(2), "{line}: {output:?}");
+        }
+        assert_eq!(count(&cluster, "rooms").await, 0, "nothing was made");
+        let args = ["bench", "send", "--endpoints", "http://127.0.0.1:9"];
+        let output = run(cluster.bare_cli(&args), BENCH_TIMEOUT + BENCH_TIMEOUT)
+            .await
+            .unwrap();
+        assert_eq!(output.code, Some(1), "{output:?}");
+    }
 }

@@ -40,34 +40,40 @@ const OVERLAPPING_WITHIN: Duration = Duration::from_secs(240);
 /// The maximum number of simultaneous faults.
 const AT_ONCE: usize = 3;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_fault_that_loopback_permits_is_made_and_healed() {
-    let cluster = Cluster::options().nodes(3).for_faults(None).named_peers();
-    one_after_the_other(Arc::new(cluster.start().await.unwrap())).await;
-}
+mod long {
+    use super::*;
 
-#[test]
-fn every_fault_is_made_and_healed_on_machines_of_their_own() {
-    let Some(isolation) =
-        isolation::inside_test("faults::every_fault::every_fault_is_made_and_healed_on_machines_of_their_own")
-    else {
-        return;
-    };
-    runtime().block_on(async {
-        let cluster = Cluster::options().nodes(5).for_faults(Some(isolation)).named_peers();
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn every_fault_that_loopback_permits_is_made_and_healed() {
+        let cluster = Cluster::options().nodes(3).for_faults(None).named_peers();
         one_after_the_other(Arc::new(cluster.start().await.unwrap())).await;
-    });
-}
+    }
 
-#[test]
-fn faults_overlap_on_machines_of_their_own() {
-    let Some(isolation) = isolation::inside_test("faults::every_fault::faults_overlap_on_machines_of_their_own") else {
-        return;
-    };
-    runtime().block_on(async {
-        let cluster = Cluster::options().nodes(5).for_faults(Some(isolation)).named_peers();
-        overlapping(Arc::new(cluster.start().await.unwrap())).await;
-    });
+    #[test]
+    fn every_fault_is_made_and_healed_on_machines_of_their_own() {
+        let Some(isolation) = isolation::inside_test(
+            "faults::every_fault::long::every_fault_is_made_and_healed_on_machines_of_their_own",
+        ) else {
+            return;
+        };
+        runtime().block_on(async {
+            let cluster = Cluster::options().nodes(5).for_faults(Some(isolation)).named_peers();
+            one_after_the_other(Arc::new(cluster.start().await.unwrap())).await;
+        });
+    }
+
+    #[test]
+    fn faults_overlap_on_machines_of_their_own() {
+        let Some(isolation) =
+            isolation::inside_test("faults::every_fault::long::faults_overlap_on_machines_of_their_own")
+        else {
+            return;
+        };
+        runtime().block_on(async {
+            let cluster = Cluster::options().nodes(5).for_faults(Some(isolation)).named_peers();
+            overlapping(Arc::new(cluster.start().await.unwrap())).await;
+        });
+    }
 }
 
 /// Creates the runtime explicitly, because a test must not start threads before it re-executes itself.

@@ -15,34 +15,6 @@ use crate::WAIT_LIMIT;
 /// A node that has not responded within this time counts as unreachable. A response normally takes milliseconds.
 const SILENT: Duration = Duration::from_millis(1500);
 
-#[test]
-fn isolated_nodes_can_be_cut_off_and_lose_power_and_disk_space() {
-    let name = "faults::fault_effects::isolated_nodes_can_be_cut_off_and_lose_power_and_disk_space";
-    let Some(isolation) = isolation::inside_test(name) else {
-        return;
-    };
-    let runtime = tokio::runtime::Runtime::new().unwrap();
-    runtime.block_on(async {
-        let options = Cluster::options().nodes(3).for_faults(Some(isolation));
-        let cluster = Arc::new(options.start().await.unwrap());
-        let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-        let load = Load::on_all_nodes(&chat, 2, 1);
-        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
-
-        clients_do_not_reach_a_node_that_is_cut_off_from_them(&cluster).await;
-        a_slow_network_is_slow(&cluster).await;
-        a_leader_cut_off_from_its_peers_is_deposed(&cluster).await;
-        a_leader_whose_disk_hangs_hands_over(&cluster).await;
-        a_node_whose_disk_fails_exits(&cluster).await;
-        a_full_disk_refuses_writes(&cluster).await;
-        chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
-        a_power_loss_on_all_nodes_loses_nothing(&cluster, &chat).await;
-
-        load.stop().await.unwrap();
-        chat.drain_and_check().await.unwrap();
-    });
-}
-
 async fn clients_do_not_reach_a_node_that_is_cut_off_from_them(cluster: &Cluster) {
     let leader = cluster.leader().await.unwrap();
     cluster.cut_clients(leader).unwrap();
@@ -213,4 +185,36 @@ async fn a_clock_that_jumps_is_seen_by_the_node_and_expires_nothing() {
         .await
         .unwrap();
     assert_eq!(held.json().unwrap()["holders"][0]["token"], token);
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn isolated_nodes_can_be_cut_off_and_lose_power_and_disk_space() {
+        let name = "faults::fault_effects::long::isolated_nodes_can_be_cut_off_and_lose_power_and_disk_space";
+        let Some(isolation) = isolation::inside_test(name) else {
+            return;
+        };
+        let runtime = tokio::runtime::Runtime::new().unwrap();
+        runtime.block_on(async {
+            let options = Cluster::options().nodes(3).for_faults(Some(isolation));
+            let cluster = Arc::new(options.start().await.unwrap());
+            let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
+            let load = Load::on_all_nodes(&chat, 2, 1);
+            chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
+
+            clients_do_not_reach_a_node_that_is_cut_off_from_them(&cluster).await;
+            a_slow_network_is_slow(&cluster).await;
+            a_leader_cut_off_from_its_peers_is_deposed(&cluster).await;
+            a_leader_whose_disk_hangs_hands_over(&cluster).await;
+            a_node_whose_disk_fails_exits(&cluster).await;
+            a_full_disk_refuses_writes(&cluster).await;
+            chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
+            a_power_loss_on_all_nodes_loses_nothing(&cluster, &chat).await;
+
+            load.stop().await.unwrap();
+            chat.drain_and_check().await.unwrap();
+        });
+    }
 }

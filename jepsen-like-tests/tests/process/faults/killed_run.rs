@@ -12,7 +12,7 @@ use quorate_torture::wait::eventually;
 
 use crate::WAIT_LIMIT;
 
-const NAME: &str = "faults::killed_run::a_run_that_is_killed_leaves_nothing_behind";
+const NAME: &str = "faults::killed_run::long::a_run_that_is_killed_leaves_nothing_behind";
 /// The prefix of the line in which the run lists its loop devices and process ids.
 const UP: &str = "up: ";
 /// The time limit for that line. The run must first start three nodes on their own disks and let one request time out.
@@ -20,17 +20,21 @@ const UP_WITHIN: Duration = Duration::from_secs(120);
 /// The environment variable that is set in the child process to be killed.
 const IS_THE_RUN: &str = "QUORATE_TEST_IS_THE_RUN";
 
-#[test]
-fn a_run_that_is_killed_leaves_nothing_behind() {
-    let runtime = || tokio::runtime::Runtime::new().unwrap();
-    if std::env::var_os(IS_THE_RUN).is_some() {
-        let inside = isolation::enter();
-        return match inside {
-            Ok(inside) => runtime().block_on(run_until_killed(inside)),
-            Err(why) => println!("\nSKIPPED {NAME}: {why:#}"),
-        };
+mod long {
+    use super::*;
+
+    #[test]
+    fn a_run_that_is_killed_leaves_nothing_behind() {
+        let runtime = || tokio::runtime::Runtime::new().unwrap();
+        if std::env::var_os(IS_THE_RUN).is_some() {
+            let inside = isolation::enter();
+            return match inside {
+                Ok(inside) => runtime().block_on(run_until_killed(inside)),
+                Err(why) => println!("\nSKIPPED {NAME}: {why:#}"),
+            };
+        }
+        runtime().block_on(kill_a_run());
     }
-    runtime().block_on(kill_a_run());
 }
 
 async fn run_until_killed(inside: isolation::Isolation) {

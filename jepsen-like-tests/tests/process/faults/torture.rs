@@ -134,50 +134,6 @@ async fn parts(workloads: Vec<Box<dyn Workload>>, faults: &[Simple]) -> Parts {
     }
 }
 
-/// Injects three kinds of faults, three times each, under all room workloads and the one of moderation.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_run_with_faults_passes_and_leaves_a_report() {
-    let folder = tempfile::tempdir().unwrap();
-    let faults = [Simple::Kill, Simple::Pause, Simple::Partition];
-    let mut settings = settings(folder.path(), &faults, SMOKE_SECONDS);
-    let mut workloads = rooms();
-    workloads.push(Box::new(Moderation));
-    settings.workloads.push(Moderation.name().to_owned());
-    let (_stop, stopped) = watch::channel(false);
-    let outcome = run::run(&settings, parts(workloads, &faults).await, stopped)
-        .await
-        .unwrap();
-    println!("{}", outcome.headline);
-    println!("{:#?}", outcome.faults);
-    outcome.verdicts.iter().for_each(|verdict| println!("{verdict}"));
-    assert_eq!(
-        outcome.conclusion,
-        Conclusion::Passed,
-        "{:?} {:?}",
-        outcome.failures,
-        outcome.doubts
-    );
-    assert!(outcome.converged_ms.is_some());
-    let html = std::fs::read_to_string(folder.path().join("report.html")).unwrap();
-    assert!(html.contains("no violation in") && !html.contains("proved"));
-    let result: serde_json::Value =
-        serde_json::from_slice(&std::fs::read(folder.path().join("result.json")).unwrap()).unwrap();
-    assert_eq!(result["conclusion"], "passed");
-    assert!(result["faults"]["kill"]["times"].as_u64().unwrap() >= 3, "{result}");
-    assert!(folder.path().join("node-3.log").is_file());
-
-    // Checking the saved history gives the same verdict.
-    let history = folder.path().join("history.jsonl");
-    assert_eq!(torture(&["check", path(&history)]).await.code, Some(0));
-    // The checker detects an acknowledged message that is missing from the final state.
-    let events = history::read_file(&history).unwrap();
-    let broken = folder.path().join("broken.jsonl");
-    std::fs::write(&broken, lines(&without_one_message(events))).unwrap();
-    let checked = torture(&["check", path(&broken)]).await;
-    assert_eq!(checked.code, Some(1), "{}", checked.stdout);
-    assert!(checked.stdout.contains("lost: "), "{}", checked.stdout);
-}
-
 /// Returns only the workloads that send messages to rooms.
 fn rooms() -> Vec<Box<dyn Workload>> {
     let mut all = workloads::all();
@@ -208,24 +164,6 @@ fn lines(events: &[Event]) -> String {
         .map(|event| serde_json::to_string(event).unwrap())
         .collect();
     lines.join("\n")
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_fault_that_cannot_be_made_makes_a_run_inconclusive() {
-    let folder = tempfile::tempdir().unwrap();
-    let faults = [Simple::Forbidden];
-    let settings = settings(folder.path(), &faults, 2);
-    let (_stop, stopped) = watch::channel(false);
-    let outcome = run::run(&settings, parts(rooms(), &faults).await, stopped)
-        .await
-        .unwrap();
-    assert_eq!(outcome.conclusion, Conclusion::Inconclusive);
-    assert_eq!(outcome.skipped["forbidden"], "it is forbidden");
-    assert!(
-        outcome.headline.contains("cannot be made here: it is forbidden"),
-        "{}",
-        outcome.headline
-    );
 }
 
 /// A workload whose client always fails and whose checker always finds a violation.
@@ -318,42 +256,6 @@ async fn torture(args: &[&str]) -> cli::Output {
     cli::run(cli::command(&binary, args), crate::WAIT_LIMIT).await.unwrap()
 }
 
-/// Sends SIGINT to the whole process group, as a terminal does.
-#[tokio::test]
-async fn ctrl_c_ends_a_run_early_and_it_is_judged() {
-    let folder = tempfile::tempdir().unwrap();
-    let binary = PathBuf::from(env!("CARGO_BIN_EXE_torture"));
-    let args = [
-        "run",
-        "--nemesis",
-        "none",
-        "--seconds",
-        "600",
-        "--workload",
-        "append",
-        "--out",
-    ];
-    let mut command = cli::command(&binary, &[&args[..], &[path(folder.path())]].concat());
-    // `cli::command` does not pass on `QUORATE_` variables, but the run needs this one.
-    if let Some(product) = std::env::var_os("QUORATE_BIN") {
-        command.env("QUORATE_BIN", product);
-    }
-    let running = command.process_group(0).spawn().unwrap();
-    let group = Pid::from_raw(i32::try_from(running.id().unwrap()).unwrap());
-    let history = folder.path().join("history.jsonl");
-    wait_for_traffic(&history).await;
-    killpg(group, Signal::SIGINT).unwrap();
-    let output = cli::finish(running, crate::WAIT_LIMIT * 3).await.unwrap();
-    assert_eq!(output.code, Some(3), "{}{}", output.stdout, output.stderr);
-    assert!(
-        output.stdout.contains("stopped before its 600 s were over"),
-        "{}",
-        output.stdout
-    );
-    assert!(!output.stdout.contains("FAILED"), "{}", output.stdout);
-    assert!(folder.path().join("report.html").is_file());
-}
-
 /// Waits until clients have written something.
 async fn wait_for_traffic(history: &Path) {
     quorate_torture::wait::eventually(
@@ -429,5 +331,107 @@ async fn help_and_list_name_the_flags_and_workloads() {
     assert_eq!(list.code, Some(0));
     for name in ["append", "sends", "batches", "rooms"] {
         assert!(list.stdout.contains(name), "{name}");
+    }
+}
+
+mod long {
+    use super::*;
+
+    /// Injects three kinds of faults, three times each, under all room workloads and the one of moderation.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_run_with_faults_passes_and_leaves_a_report() {
+        let folder = tempfile::tempdir().unwrap();
+        let faults = [Simple::Kill, Simple::Pause, Simple::Partition];
+        let mut settings = settings(folder.path(), &faults, SMOKE_SECONDS);
+        let mut workloads = rooms();
+        workloads.push(Box::new(Moderation));
+        settings.workloads.push(Moderation.name().to_owned());
+        let (_stop, stopped) = watch::channel(false);
+        let outcome = run::run(&settings, parts(workloads, &faults).await, stopped)
+            .await
+            .unwrap();
+        println!("{}", outcome.headline);
+        println!("{:#?}", outcome.faults);
+        outcome.verdicts.iter().for_each(|verdict| println!("{verdict}"));
+        assert_eq!(
+            outcome.conclusion,
+            Conclusion::Passed,
+            "{:?} {:?}",
+            outcome.failures,
+            outcome.doubts
+        );
+        assert!(outcome.converged_ms.is_some());
+        let html = std::fs::read_to_string(folder.path().join("report.html")).unwrap();
+        assert!(html.contains("no violation in") && !html.contains("proved"));
+        let result: serde_json::Value =
+            serde_json::from_slice(&std::fs::read(folder.path().join("result.json")).unwrap()).unwrap();
+        assert_eq!(result["conclusion"], "passed");
+        assert!(result["faults"]["kill"]["times"].as_u64().unwrap() >= 3, "{result}");
+        assert!(folder.path().join("node-3.log").is_file());
+
+        // Checking the saved history gives the same verdict.
+        let history = folder.path().join("history.jsonl");
+        assert_eq!(torture(&["check", path(&history)]).await.code, Some(0));
+        // The checker detects an acknowledged message that is missing from the final state.
+        let events = history::read_file(&history).unwrap();
+        let broken = folder.path().join("broken.jsonl");
+        std::fs::write(&broken, lines(&without_one_message(events))).unwrap();
+        let checked = torture(&["check", path(&broken)]).await;
+        assert_eq!(checked.code, Some(1), "{}", checked.stdout);
+        assert!(checked.stdout.contains("lost: "), "{}", checked.stdout);
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_fault_that_cannot_be_made_makes_a_run_inconclusive() {
+        let folder = tempfile::tempdir().unwrap();
+        let faults = [Simple::Forbidden];
+        let settings = settings(folder.path(), &faults, 2);
+        let (_stop, stopped) = watch::channel(false);
+        let outcome = run::run(&settings, parts(rooms(), &faults).await, stopped)
+            .await
+            .unwrap();
+        assert_eq!(outcome.conclusion, Conclusion::Inconclusive);
+        assert_eq!(outcome.skipped["forbidden"], "it is forbidden");
+        assert!(
+            outcome.headline.contains("cannot be made here: it is forbidden"),
+            "{}",
+            outcome.headline
+        );
+    }
+
+    /// Sends SIGINT to the whole process group, as a terminal does.
+    #[tokio::test]
+    async fn ctrl_c_ends_a_run_early_and_it_is_judged() {
+        let folder = tempfile::tempdir().unwrap();
+        let binary = PathBuf::from(env!("CARGO_BIN_EXE_torture"));
+        let args = [
+            "run",
+            "--nemesis",
+            "none",
+            "--seconds",
+            "600",
+            "--workload",
+            "append",
+            "--out",
+        ];
+        let mut command = cli::command(&binary, &[&args[..], &[path(folder.path())]].concat());
+        // `cli::command` does not pass on `QUORATE_` variables, but the run needs this one.
+        if let Some(product) = std::env::var_os("QUORATE_BIN") {
+            command.env("QUORATE_BIN", product);
+        }
+        let running = command.process_group(0).spawn().unwrap();
+        let group = Pid::from_raw(i32::try_from(running.id().unwrap()).unwrap());
+        let history = folder.path().join("history.jsonl");
+        wait_for_traffic(&history).await;
+        killpg(group, Signal::SIGINT).unwrap();
+        let output = cli::finish(running, crate::WAIT_LIMIT * 3).await.unwrap();
+        assert_eq!(output.code, Some(3), "{}{}", output.stdout, output.stderr);
+        assert!(
+            output.stdout.contains("stopped before its 600 s were over"),
+            "{}",
+            output.stdout
+        );
+        assert!(!output.stdout.contains("FAILED"), "{}", output.stdout);
+        assert!(folder.path().join("report.html").is_file());
     }
 }

@@ -171,110 +171,6 @@ async fn registers_are_linearizable_while_leaders_die() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sessions_never_read_older_state_while_leaders_die() {
-    let run = run(&Sessions, |_| true).await.unwrap();
-    run.assert_no_violations();
-    let judgement = run.judgement("sessions");
-    for what in ["reads", "acknowledged writes", "hops to another node"] {
-        assert!(judgement.counts[what] >= 50, "{what}: {judgement:?}");
-    }
-    run.assert_found(&[&SessionChecker], |events| {
-        make_read_stale(events, sessions::READ, true)
-    });
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn streams_resume_where_they_were_cut_while_leaders_die() {
-    let run = run(&Streams, |events| count(events, streams::READ) >= 60)
-        .await
-        .unwrap();
-    run.assert_no_violations();
-    let judgement = run.judgement("streams");
-    for (what, least) in [
-        ("resumptions by id", 20),
-        ("messages", 200),
-        ("edits", 20),
-        ("bookmarks", 20),
-    ] {
-        assert!(judgement.counts[what] >= least, "{what}: {judgement:?}");
-    }
-    // Drop one message from the frames of a connection.
-    run.assert_found(&[&StreamChecker], |events| {
-        let is_message = |frame: &Value| frame.get("message").is_some();
-        let mut frames = done(events, streams::READ).filter_map(|read| read.value.as_mut()?.as_array_mut());
-        let long = frames.find(|frames| frames.iter().filter(|frame| is_message(frame)).count() >= 3);
-        let long = long.expect("some connection delivered three messages");
-        let first = long.iter().position(is_message).expect("it has three");
-        long.remove(first);
-    });
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn feeds_match_the_rooms_while_leaders_die() {
-    let enough = |events: &[Event]| count(events, feeds::READ) >= 100 && count(events, feeds::BAN) >= 3;
-    let run = run(&Feeds::default(), enough).await.unwrap();
-    run.assert_no_violations();
-    let judgement = run.judgement("feeds");
-    for (what, least) in [("users", 10), ("events", 500), ("bans", 3), ("unread messages", 10)] {
-        assert!(judgement.counts[what] >= least, "{what}: {judgement:?}");
-    }
-    // Drop one message from each read of a feed. The checker could miss a single dropped message: the message may be
-    // delivered a second time, or a count of messages in the feed may account for it.
-    run.assert_found(&[&FeedChecker], |events| {
-        let is_message = |event: &Value| event["event"] == "message";
-        let delivered = done(events, feeds::READ).filter_map(|read| read.value.as_mut()?.as_array_mut());
-        for events in delivered {
-            let mut messages = (0..events.len()).filter(|index| is_message(&events[*index]));
-            if let Some(second) = messages.nth(1)
-                && messages.next().is_some()
-            {
-                events.remove(second);
-            }
-        }
-    });
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn uploads_stay_whole_while_leaders_die() {
-    let run = run(&Files::default(), |events| count(events, files::UPLOAD) >= 30)
-        .await
-        .unwrap();
-    run.assert_no_violations();
-    run.assert_found(&[&FileChecker], |events| {
-        done(events, files::READ).next().unwrap().value = Some("other bytes".into());
-    });
-    for (what, nodes) in [("stored", 2), ("served", 1)] {
-        run.assert_found(&[&FileChecker], |events| {
-            for drain in done(events, files::DRAIN).take(nodes) {
-                drain.value.as_mut().unwrap()[what].as_array_mut().unwrap().clear();
-            }
-        });
-    }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn locks_have_one_holder_and_fenced_counters_lose_nothing_while_leaders_die() {
-    let enough = |events: &[Event]| [ACQUIRE, RENEW, ADD, READ].iter().all(|f| count(events, f) >= 20);
-    let run = run(&Locks, enough).await.unwrap();
-    run.assert_no_violations();
-    let locks = run.judgement("locks");
-    for (what, least) in [("grants", 20), ("renewals", 10), ("guarded writes", 20), ("looks", 20)] {
-        assert!(locks.counts[what] >= least, "{what}: {locks:?}");
-    }
-    // Swap the tokens of the first and the last grant of a lock.
-    run.assert_found(&[&LockChecker], |events| {
-        let (first, last) = first_and_last(events, ACQUIRE);
-        let earlier = events[first].value.take();
-        events[first].value = std::mem::replace(&mut events[last].value, earlier);
-    });
-    // Make two additions to a counter return the same value.
-    run.assert_found(&[&Updates], |events| {
-        let (first, last) = first_and_last(events, ADD);
-        events[last].value = events[first].value.clone();
-    });
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_total_of_a_bank_stays_while_leaders_die() {
     let run = run(&Bank, |events| count(events, bank::TRANSFER) >= 20).await.unwrap();
     run.assert_no_violations();
@@ -287,83 +183,191 @@ async fn the_total_of_a_bank_stays_while_leaders_die() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_group_and_hooks_get_every_message_while_members_and_leaders_die() {
-    let enough = |events: &[Event]| ConsumerChecker.check(events).unwrap().counts["redeliveries"] > 0;
-    let run = run(&Consumers::default(), enough).await.unwrap();
-    run.assert_no_violations();
-    let judgement = run.judgement("consumers");
-    for what in ConsumerChecker.required_counts() {
-        assert!(judgement.counts[what] > 0, "{what}: {judgement:?}");
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn sessions_never_read_older_state_while_leaders_die() {
+        let run = run(&Sessions, |_| true).await.unwrap();
+        run.assert_no_violations();
+        let judgement = run.judgement("sessions");
+        for what in ["reads", "acknowledged writes", "hops to another node"] {
+            assert!(judgement.counts[what] >= 50, "{what}: {judgement:?}");
+        }
+        run.assert_found(&[&SessionChecker], |events| {
+            make_read_stale(events, sessions::READ, true)
+        });
     }
-    // Pretend that the receiver refused every delivery of a room's first message.
-    run.assert_found(&[&ConsumerChecker], |events| {
-        for at in 0..events.len() {
-            if events[at].f == consumers::HOOK && events[at].value.as_ref().is_some_and(|asked| asked["seq"] == 1) {
-                let process = events[at].process;
-                let end = events[at + 1..].iter_mut().find(|event| event.process == process);
-                end.unwrap().kind = Kind::Fail;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn streams_resume_where_they_were_cut_while_leaders_die() {
+        let run = run(&Streams, |events| count(events, streams::READ) >= 60)
+            .await
+            .unwrap();
+        run.assert_no_violations();
+        let judgement = run.judgement("streams");
+        for (what, least) in [
+            ("resumptions by id", 20),
+            ("messages", 200),
+            ("edits", 20),
+            ("bookmarks", 20),
+        ] {
+            assert!(judgement.counts[what] >= least, "{what}: {judgement:?}");
+        }
+        // Drop one message from the frames of a connection.
+        run.assert_found(&[&StreamChecker], |events| {
+            let is_message = |frame: &Value| frame.get("message").is_some();
+            let mut frames = done(events, streams::READ).filter_map(|read| read.value.as_mut()?.as_array_mut());
+            let long = frames.find(|frames| frames.iter().filter(|frame| is_message(frame)).count() >= 3);
+            let long = long.expect("some connection delivered three messages");
+            let first = long.iter().position(is_message).expect("it has three");
+            long.remove(first);
+        });
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn feeds_match_the_rooms_while_leaders_die() {
+        let enough = |events: &[Event]| count(events, feeds::READ) >= 100 && count(events, feeds::BAN) >= 3;
+        let run = run(&Feeds::default(), enough).await.unwrap();
+        run.assert_no_violations();
+        let judgement = run.judgement("feeds");
+        for (what, least) in [("users", 10), ("events", 500), ("bans", 3), ("unread messages", 10)] {
+            assert!(judgement.counts[what] >= least, "{what}: {judgement:?}");
+        }
+        // Drop one message from each read of a feed. The checker could miss a single dropped message: the message may be
+        // delivered a second time, or a count of messages in the feed may account for it.
+        run.assert_found(&[&FeedChecker], |events| {
+            let is_message = |event: &Value| event["event"] == "message";
+            let delivered = done(events, feeds::READ).filter_map(|read| read.value.as_mut()?.as_array_mut());
+            for events in delivered {
+                let mut messages = (0..events.len()).filter(|index| is_message(&events[*index]));
+                if let Some(second) = messages.nth(1)
+                    && messages.next().is_some()
+                {
+                    events.remove(second);
+                }
             }
-        }
-    });
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn matrix_clients_get_each_event_once_and_in_one_order_while_leaders_die() {
-    let enough = |events: &[Event]| {
-        let syncs = events.iter().filter(|event| is_done(event, matrix::SYNC));
-        let gaps = syncs.filter(|sync| sync.value.as_ref().is_some_and(|delivery| delivery["paged"] != 0));
-        count(events, matrix::SEND) >= 100 && gaps.count() >= 5
-    };
-    let run = run(&Matrix::default(), enough).await.unwrap();
-    run.assert_no_violations();
-    let judgement = run.judgement("matrix");
-    for what in MatrixChecker.required_counts() {
-        assert!(judgement.counts[what] > 0, "{what}: {judgement:?}");
+        });
     }
-    // Reverse the rooms of the last client, which has read all their events at once.
-    run.assert_found(&[&MatrixChecker], |events| {
-        let delivery = done(events, matrix::DRAIN).last().unwrap().value.as_mut().unwrap();
-        for timeline in delivery["rooms"].as_object_mut().unwrap().values_mut() {
-            timeline.as_array_mut().unwrap().reverse();
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn uploads_stay_whole_while_leaders_die() {
+        let run = run(&Files::default(), |events| count(events, files::UPLOAD) >= 30)
+            .await
+            .unwrap();
+        run.assert_no_violations();
+        run.assert_found(&[&FileChecker], |events| {
+            done(events, files::READ).next().unwrap().value = Some("other bytes".into());
+        });
+        for (what, nodes) in [("stored", 2), ("served", 1)] {
+            run.assert_found(&[&FileChecker], |events| {
+                for drain in done(events, files::DRAIN).take(nodes) {
+                    drain.value.as_mut().unwrap()[what].as_array_mut().unwrap().clear();
+                }
+            });
         }
-    });
-}
+    }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_one_time_key_is_given_twice_while_leaders_die() {
-    let enough = |events: &[Event]| OneTimeKeys.check(events).unwrap().counts.get("claimed keys") >= Some(&1000);
-    let run = run(&MatrixKeys::default(), enough).await.unwrap();
-    run.assert_no_violations();
-    // Give the keys of the last claim again in the drain.
-    run.assert_found(&[&OneTimeKeys], |events| {
-        let claimed = done(events, keys::CLAIM).last().unwrap().value.clone();
-        done(events, keys::DRAIN).last().unwrap().value = claimed;
-    });
-}
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn locks_have_one_holder_and_fenced_counters_lose_nothing_while_leaders_die() {
+        let enough = |events: &[Event]| [ACQUIRE, RENEW, ADD, READ].iter().all(|f| count(events, f) >= 20);
+        let run = run(&Locks, enough).await.unwrap();
+        run.assert_no_violations();
+        let locks = run.judgement("locks");
+        for (what, least) in [("grants", 20), ("renewals", 10), ("guarded writes", 20), ("looks", 20)] {
+            assert!(locks.counts[what] >= least, "{what}: {locks:?}");
+        }
+        // Swap the tokens of the first and the last grant of a lock.
+        run.assert_found(&[&LockChecker], |events| {
+            let (first, last) = first_and_last(events, ACQUIRE);
+            let earlier = events[first].value.take();
+            events[first].value = std::mem::replace(&mut events[last].value, earlier);
+        });
+        // Make two additions to a counter return the same value.
+        run.assert_found(&[&Updates], |events| {
+            let (first, last) = first_and_last(events, ADD);
+            events[last].value = events[first].value.clone();
+        });
+    }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn devices_get_each_message_once_and_in_order_while_leaders_die() {
-    let enough = |events: &[Event]| count(events, to_device::SEND) >= 100;
-    let run = run(&MatrixToDevice::default(), enough).await.unwrap();
-    run.assert_no_violations();
-    // Drop all messages that the devices got before the drain.
-    run.assert_found(&[&ToDevice], |events| {
-        done(events, to_device::SYNC).for_each(|sync| sync.value = Some(Value::Array(Vec::new())));
-    });
-}
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_group_and_hooks_get_every_message_while_members_and_leaders_die() {
+        let enough = |events: &[Event]| ConsumerChecker.check(events).unwrap().counts["redeliveries"] > 0;
+        let run = run(&Consumers::default(), enough).await.unwrap();
+        run.assert_no_violations();
+        let judgement = run.judgement("consumers");
+        for what in ConsumerChecker.required_counts() {
+            assert!(judgement.counts[what] > 0, "{what}: {judgement:?}");
+        }
+        // Pretend that the receiver refused every delivery of a room's first message.
+        run.assert_found(&[&ConsumerChecker], |events| {
+            for at in 0..events.len() {
+                if events[at].f == consumers::HOOK && events[at].value.as_ref().is_some_and(|asked| asked["seq"] == 1) {
+                    let process = events[at].process;
+                    let end = events[at + 1..].iter_mut().find(|event| event.process == process);
+                    end.unwrap().kind = Kind::Fail;
+                }
+            }
+        });
+    }
 
-/// If this run lost no updates, the run with fencing would prove nothing.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_control_without_fencing_loses_updates() {
-    let run = run(&UnfencedLocks, |events| count(events, ADD) >= 60).await.unwrap();
-    let updates = run.judgement("updates");
-    assert!(updates.counts["lost updates"] > 0, "{updates:?}");
-    assert_eq!(
-        run.judgement("locks").violations,
-        Vec::<String>::new(),
-        "the locks themselves must be correct"
-    );
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn matrix_clients_get_each_event_once_and_in_one_order_while_leaders_die() {
+        let enough = |events: &[Event]| {
+            let syncs = events.iter().filter(|event| is_done(event, matrix::SYNC));
+            let gaps = syncs.filter(|sync| sync.value.as_ref().is_some_and(|delivery| delivery["paged"] != 0));
+            count(events, matrix::SEND) >= 100 && gaps.count() >= 5
+        };
+        let run = run(&Matrix::default(), enough).await.unwrap();
+        run.assert_no_violations();
+        let judgement = run.judgement("matrix");
+        for what in MatrixChecker.required_counts() {
+            assert!(judgement.counts[what] > 0, "{what}: {judgement:?}");
+        }
+        // Reverse the rooms of the last client, which has read all their events at once.
+        run.assert_found(&[&MatrixChecker], |events| {
+            let delivery = done(events, matrix::DRAIN).last().unwrap().value.as_mut().unwrap();
+            for timeline in delivery["rooms"].as_object_mut().unwrap().values_mut() {
+                timeline.as_array_mut().unwrap().reverse();
+            }
+        });
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn no_one_time_key_is_given_twice_while_leaders_die() {
+        let enough = |events: &[Event]| OneTimeKeys.check(events).unwrap().counts.get("claimed keys") >= Some(&1000);
+        let run = run(&MatrixKeys::default(), enough).await.unwrap();
+        run.assert_no_violations();
+        // Give the keys of the last claim again in the drain.
+        run.assert_found(&[&OneTimeKeys], |events| {
+            let claimed = done(events, keys::CLAIM).last().unwrap().value.clone();
+            done(events, keys::DRAIN).last().unwrap().value = claimed;
+        });
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn devices_get_each_message_once_and_in_order_while_leaders_die() {
+        let enough = |events: &[Event]| count(events, to_device::SEND) >= 100;
+        let run = run(&MatrixToDevice::default(), enough).await.unwrap();
+        run.assert_no_violations();
+        // Drop all messages that the devices got before the drain.
+        run.assert_found(&[&ToDevice], |events| {
+            done(events, to_device::SYNC).for_each(|sync| sync.value = Some(Value::Array(Vec::new())));
+        });
+    }
+
+    /// If this run lost no updates, the run with fencing would prove nothing.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_control_without_fencing_loses_updates() {
+        let run = run(&UnfencedLocks, |events| count(events, ADD) >= 60).await.unwrap();
+        let updates = run.judgement("updates");
+        assert!(updates.counts["lost updates"] > 0, "{updates:?}");
+        assert_eq!(
+            run.judgement("locks").violations,
+            Vec::<String>::new(),
+            "the locks themselves must be correct"
+        );
+    }
 }
 
 /// Returns the completion events of the successful operations of kind `f`.

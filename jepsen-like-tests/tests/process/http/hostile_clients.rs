@@ -28,18 +28,22 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// messages and for partly free memory pages. While connected, the hostile clients take over 40 MB.
 const HELD_BYTES_MAX: u64 = 6_000_000;
 
-/// jemalloc is configured not to cache freed memory, so all remaining memory is in use by the node.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn crowds_are_cut_while_a_normal_client_is_served() {
-    let options = Cluster::options().env("_RJEM_MALLOC_CONF", "tcache:false,dirty_decay_ms:0");
-    serve_beside_a_crowd(options, |_| HELD_BYTES_MAX).await;
-}
+mod long {
+    use super::*;
 
-/// Uses the jemalloc settings that the product ships with. jemalloc then keeps a cache for each thread, so the memory
-/// that may remain is a fraction of what the hostile clients took, not a fixed number of bytes.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_allocator_gives_most_of_a_crowds_memory_back() {
-    serve_beside_a_crowd(Cluster::options(), |taken| taken / 3).await;
+    /// jemalloc is configured not to cache freed memory, so all remaining memory is in use by the node.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn crowds_are_cut_while_a_normal_client_is_served() {
+        let options = Cluster::options().env("_RJEM_MALLOC_CONF", "tcache:false,dirty_decay_ms:0");
+        serve_beside_a_crowd(options, |_| HELD_BYTES_MAX).await;
+    }
+
+    /// Uses the jemalloc settings that the product ships with. jemalloc then keeps a cache for each thread, so the memory
+    /// that may remain is a fraction of what the hostile clients took, not a fixed number of bytes.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_allocator_gives_most_of_a_crowds_memory_back() {
+        serve_beside_a_crowd(Cluster::options(), |taken| taken / 3).await;
+    }
 }
 
 /// Returns a node's resident memory without the pages of its executable, which are loaded as code first runs.

@@ -177,56 +177,60 @@ async fn suspend(cluster: &Cluster) {
     assert!(!run(cluster, "user suspensions").await.contains("ann"));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_erasure_survives_a_killed_leader() {
-    const ROOMS: usize = 10;
-    const EACH: usize = 300;
-    let cluster = start().await;
-    add_user(&cluster, "mallory").await;
-    let rooms: Vec<String> = (0..ROOMS).map(|number| format!("room-{number}")).collect();
-    for room in &rooms {
-        let public = json!({ "room": room, "kind": "public", "members": ["mallory"] });
-        ask(&cluster, 1, Call::post("/v1/rooms", &public), 201).await;
-        let batch = json!({ "messages": vec![json!({ "text": "buy pills" }); EACH] });
-        let batch = Call::post(format!("{}/batch", messages(room)), &batch);
-        ask(&cluster, 1, batch.as_user("mallory"), 201).await;
-        ask(&cluster, 1, say(room, "no thanks").as_user("ann"), 201).await;
-    }
+mod long {
+    use super::*;
 
-    let old = cluster.leader().await.unwrap();
-    let kill = async {
-        let has_begun = async || {
-            let erasure = ask(&cluster, old, Call::get("/v1/erasures"), 200).await["erasures"][0].clone();
-            let is_running = erasure["messages"].as_u64() > Some(0) && erasure["done_at"].is_null();
-            is_running.then_some(()).ok_or(erasure)
-        };
-        eventually("the erasure is running", WAIT_LIMIT, has_begun)
-            .await
-            .unwrap();
-        cluster.kill(old).await.unwrap();
-        cluster.leader_after(old).await.unwrap();
-        cluster.restart(old).unwrap();
-    };
-    let (printed, ()) = tokio::join!(run(&cluster, "user erase mallory"), kill);
-    assert!(
-        printed.contains(&format!("erased: {} messages", ROOMS * EACH)),
-        "{printed}"
-    );
-    let listed = run(&cluster, "user erasures").await;
-    assert!(listed.contains(&format!("{} messages", ROOMS * EACH)), "{listed}");
-    assert!(!listed.contains("mallory") && !listed.contains("running"), "{listed}");
-
-    cluster.wait_all_ready().await.unwrap();
-    for room in &rooms {
-        let page = ask(&cluster, old, Call::get(format!("{}?limit=500", messages(room))), 200).await;
-        let (of_ann, of_mallory) = items(&page, "messages").split_last().unwrap();
-        assert_eq!((text(of_ann, "text"), of_mallory.len()), ("no thanks", EACH));
-        for message in of_mallory {
-            assert!(
-                message["text"].is_null() && message["sender"] == "(erased)",
-                "{message}"
-            );
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn an_erasure_survives_a_killed_leader() {
+        const ROOMS: usize = 10;
+        const EACH: usize = 300;
+        let cluster = start().await;
+        add_user(&cluster, "mallory").await;
+        let rooms: Vec<String> = (0..ROOMS).map(|number| format!("room-{number}")).collect();
+        for room in &rooms {
+            let public = json!({ "room": room, "kind": "public", "members": ["mallory"] });
+            ask(&cluster, 1, Call::post("/v1/rooms", &public), 201).await;
+            let batch = json!({ "messages": vec![json!({ "text": "buy pills" }); EACH] });
+            let batch = Call::post(format!("{}/batch", messages(room)), &batch);
+            ask(&cluster, 1, batch.as_user("mallory"), 201).await;
+            ask(&cluster, 1, say(room, "no thanks").as_user("ann"), 201).await;
         }
+
+        let old = cluster.leader().await.unwrap();
+        let kill = async {
+            let has_begun = async || {
+                let erasure = ask(&cluster, old, Call::get("/v1/erasures"), 200).await["erasures"][0].clone();
+                let is_running = erasure["messages"].as_u64() > Some(0) && erasure["done_at"].is_null();
+                is_running.then_some(()).ok_or(erasure)
+            };
+            eventually("the erasure is running", WAIT_LIMIT, has_begun)
+                .await
+                .unwrap();
+            cluster.kill(old).await.unwrap();
+            cluster.leader_after(old).await.unwrap();
+            cluster.restart(old).unwrap();
+        };
+        let (printed, ()) = tokio::join!(run(&cluster, "user erase mallory"), kill);
+        assert!(
+            printed.contains(&format!("erased: {} messages", ROOMS * EACH)),
+            "{printed}"
+        );
+        let listed = run(&cluster, "user erasures").await;
+        assert!(listed.contains(&format!("{} messages", ROOMS * EACH)), "{listed}");
+        assert!(!listed.contains("mallory") && !listed.contains("running"), "{listed}");
+
+        cluster.wait_all_ready().await.unwrap();
+        for room in &rooms {
+            let page = ask(&cluster, old, Call::get(format!("{}?limit=500", messages(room))), 200).await;
+            let (of_ann, of_mallory) = items(&page, "messages").split_last().unwrap();
+            assert_eq!((text(of_ann, "text"), of_mallory.len()), ("no thanks", EACH));
+            for message in of_mallory {
+                assert!(
+                    message["text"].is_null() && message["sender"] == "(erased)",
+                    "{message}"
+                );
+            }
+        }
+        cluster.verify().await.unwrap();
     }
-    cluster.verify().await.unwrap();
 }

@@ -45,89 +45,93 @@ struct Made {
     incoming: String,
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_spammer_is_held_to_the_quotas_and_then_erased() {
-    let cluster = &start().await;
-    run(
-        cluster,
-        &format!("policy set --preset community --users bytes_per_day={BYTES}"),
-    )
-    .await;
-    let token = add_user(cluster, MALLORY).await;
-    let create = async |number| drop(add_user(cluster, &stranger(number)).await);
-    futures::stream::iter(0..STRANGERS).for_each_concurrent(8, create).await;
-    let den = Call::post("/v1/rooms", &json!({ "room": "den", "kind": "group" }));
-    ask(cluster, 1, den.as_user("ann"), 201).await;
-    let batch = json!({ "messages": vec![json!({ "text": "welcome" }); TURNS] });
-    let batch = Call::post("/v1/rooms/hall/messages/batch", &batch);
-    ask(cluster, 1, batch.as_user("ann"), 201).await;
-    let before = ask(cluster, 1, Call::get("/v1/overview").as_user("ann"), 200).await;
-    let deliveries = Arc::new(Mutex::new(Vec::new()));
-    let shared = deliveries.clone();
-    let receiver = Receiver::start(cluster.receiver_address(), move |request| {
-        let body = String::from_utf8_lossy(request.body());
-        shared.lock().unwrap().push(format!("{} {body}", request.uri()));
-        StatusCode::OK
-    });
-    let receiver = receiver.await.unwrap();
+mod long {
+    use super::*;
 
-    let direct_rooms = make_rooms(cluster).await;
-    try_what_is_forbidden(cluster, receiver.url()).await;
-    let made = flood(cluster, &direct_rooms).await;
-    let hook = json!({ "url": format!("{}owner", receiver.url()), "room": "lair", "events": ["message"] });
-    let hooks = attempt(cluster, 2 * HOOKS, |n| Call::put(format!("/v1/hooks/hook-{n}"), &hook)).await;
-    assert_eq!(hooks, [(200, HOOKS), (409, HOOKS)].into());
-    assert_reach(cluster, text(&before, "position"), &direct_rooms).await;
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_spammer_is_held_to_the_quotas_and_then_erased() {
+        let cluster = &start().await;
+        run(
+            cluster,
+            &format!("policy set --preset community --users bytes_per_day={BYTES}"),
+        )
+        .await;
+        let token = add_user(cluster, MALLORY).await;
+        let create = async |number| drop(add_user(cluster, &stranger(number)).await);
+        futures::stream::iter(0..STRANGERS).for_each_concurrent(8, create).await;
+        let den = Call::post("/v1/rooms", &json!({ "room": "den", "kind": "group" }));
+        ask(cluster, 1, den.as_user("ann"), 201).await;
+        let batch = json!({ "messages": vec![json!({ "text": "welcome" }); TURNS] });
+        let batch = Call::post("/v1/rooms/hall/messages/batch", &batch);
+        ask(cluster, 1, batch.as_user("ann"), 201).await;
+        let before = ask(cluster, 1, Call::get("/v1/overview").as_user("ann"), 200).await;
+        let deliveries = Arc::new(Mutex::new(Vec::new()));
+        let shared = deliveries.clone();
+        let receiver = Receiver::start(cluster.receiver_address(), move |request| {
+            let body = String::from_utf8_lossy(request.body());
+            shared.lock().unwrap().push(format!("{} {body}", request.uri()));
+            StatusCode::OK
+        });
+        let receiver = receiver.await.unwrap();
 
-    // ann joins mallory's public room, so it will stay. The admin's hook shows when its messages are delivered.
-    let hook = json!({ "url": format!("{}admin", receiver.url()), "room": "lair", "events": ["message"] });
-    ask(cluster, 1, Call::put("/v1/hooks/admin", &hook), 200).await;
-    let join = Call::put("/v1/rooms/lair/members/ann", &json!({}));
-    ask(cluster, 1, join.as_user("ann"), 201).await;
-    let delivered = |path: &str, word: &str| {
-        let deliveries = deliveries.lock().unwrap();
-        deliveries.iter().any(|one| one.starts_with(path) && one.contains(word))
-    };
-    let wait_for_hook = async |path, word| {
-        let came = async || delivered(path, word).then_some(()).ok_or("no request");
-        eventually("the hook delivers", WAIT_LIMIT, came).await.unwrap();
-    };
-    let mention = Call::post(messages("lair"), &json!({ "text": "stop it", "mentions": [MALLORY] }));
-    ask(cluster, 1, mention.as_user("ann"), 201).await;
-    wait_for_hook("/owner", "stop it").await;
-    let (mut feeds, mut sockets) = (Vec::new(), Vec::new());
-    for node in cluster.ids() {
-        let feed = cluster.stream(node, Call::get("/v1/stream").as_user(MALLORY)).await;
-        feeds.push(feed.unwrap().unwrap());
-        sockets.push(open_socket(cluster, node, &token).await);
-        assert_eq!(anonymous(cluster, node, Call::get(&made.link)).await, 200);
-    }
+        let direct_rooms = make_rooms(cluster).await;
+        try_what_is_forbidden(cluster, receiver.url()).await;
+        let made = flood(cluster, &direct_rooms).await;
+        let hook = json!({ "url": format!("{}owner", receiver.url()), "room": "lair", "events": ["message"] });
+        let hooks = attempt(cluster, 2 * HOOKS, |n| Call::put(format!("/v1/hooks/hook-{n}"), &hook)).await;
+        assert_eq!(hooks, [(200, HOOKS), (409, HOOKS)].into());
+        assert_reach(cluster, text(&before, "position"), &direct_rooms).await;
 
-    run(cluster, "user erase mallory").await;
-
-    ask(cluster, 1, say("lair", "quiet now").as_user("ann"), 201).await;
-    wait_for_hook("/admin", "quiet now").await;
-    for mut feed in feeds {
-        while let Some(event) = feed.next(WAIT_LIMIT).await.unwrap() {
-            assert!(!event.data.to_string().contains("quiet now"), "{event:?}");
+        // ann joins mallory's public room, so it will stay. The admin's hook shows when its messages are delivered.
+        let hook = json!({ "url": format!("{}admin", receiver.url()), "room": "lair", "events": ["message"] });
+        ask(cluster, 1, Call::put("/v1/hooks/admin", &hook), 200).await;
+        let join = Call::put("/v1/rooms/lair/members/ann", &json!({}));
+        ask(cluster, 1, join.as_user("ann"), 201).await;
+        let delivered = |path: &str, word: &str| {
+            let deliveries = deliveries.lock().unwrap();
+            deliveries.iter().any(|one| one.starts_with(path) && one.contains(word))
+        };
+        let wait_for_hook = async |path, word| {
+            let came = async || delivered(path, word).then_some(()).ok_or("no request");
+            eventually("the hook delivers", WAIT_LIMIT, came).await.unwrap();
+        };
+        let mention = Call::post(messages("lair"), &json!({ "text": "stop it", "mentions": [MALLORY] }));
+        ask(cluster, 1, mention.as_user("ann"), 201).await;
+        wait_for_hook("/owner", "stop it").await;
+        let (mut feeds, mut sockets) = (Vec::new(), Vec::new());
+        for node in cluster.ids() {
+            let feed = cluster.stream(node, Call::get("/v1/stream").as_user(MALLORY)).await;
+            feeds.push(feed.unwrap().unwrap());
+            sockets.push(open_socket(cluster, node, &token).await);
+            assert_eq!(anonymous(cluster, node, Call::get(&made.link)).await, 200);
         }
+
+        run(cluster, "user erase mallory").await;
+
+        ask(cluster, 1, say("lair", "quiet now").as_user("ann"), 201).await;
+        wait_for_hook("/admin", "quiet now").await;
+        for mut feed in feeds {
+            while let Some(event) = feed.next(WAIT_LIMIT).await.unwrap() {
+                assert!(!event.data.to_string().contains("quiet now"), "{event:?}");
+            }
+        }
+        for mut socket in sockets {
+            let frame = tokio::time::timeout(WAIT_LIMIT, socket.next()).await.unwrap();
+            let is_closed = matches!(&frame, Some(Ok(Message::Close(Some(close)))) if u16::from(close.code) == 4401);
+            assert!(is_closed, "{frame:?}");
+        }
+        for node in cluster.ids() {
+            assert_nothing_acts(cluster, node, &made).await;
+            assert_nothing_is_left(cluster, node).await;
+        }
+        for number in 0..STRANGERS {
+            let overview = ask(cluster, 1, Call::get("/v1/overview").as_user(&stranger(number)), 200).await;
+            let is_empty = ["rooms", "invitations"].map(|field| items(&overview, field).is_empty());
+            assert_eq!(is_empty, [true, true], "{overview}");
+        }
+        assert!(!delivered("/owner", "quiet now"));
+        cluster.verify().await.unwrap();
     }
-    for mut socket in sockets {
-        let frame = tokio::time::timeout(WAIT_LIMIT, socket.next()).await.unwrap();
-        let is_closed = matches!(&frame, Some(Ok(Message::Close(Some(close)))) if u16::from(close.code) == 4401);
-        assert!(is_closed, "{frame:?}");
-    }
-    for node in cluster.ids() {
-        assert_nothing_acts(cluster, node, &made).await;
-        assert_nothing_is_left(cluster, node).await;
-    }
-    for number in 0..STRANGERS {
-        let overview = ask(cluster, 1, Call::get("/v1/overview").as_user(&stranger(number)), 200).await;
-        let is_empty = ["rooms", "invitations"].map(|field| items(&overview, field).is_empty());
-        assert_eq!(is_empty, [true, true], "{overview}");
-    }
-    assert!(!delivered("/owner", "quiet now"));
-    cluster.verify().await.unwrap();
 }
 
 fn stranger(number: usize) -> String {

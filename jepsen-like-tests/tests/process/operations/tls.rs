@@ -140,65 +140,6 @@ async fn write(http: &Http, urls: &[String], stop: &AtomicBool) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_running_cluster_changes_to_tls_node_by_node() {
-    let cluster = Arc::new(Cluster::options().start().await.unwrap());
-    let certs = certificates(&cluster, "certs").await;
-    let http = Http::trusting(Some(&certs.join("ca.crt"))).unwrap();
-    let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    cluster.create_room(1, "tls").await.unwrap();
-    let ids = cluster.ids();
-    let mut nodes = Nodes::of(cluster.clone()).await;
-
-    // First accept both TLS and plain connections, because clients and the other nodes do not use TLS yet.
-    let load = Load::on_all_nodes(&chat, 4, 1);
-    for id in &ids {
-        nodes.restart(*id, "http", &certs, *id, &["--tls-optional"]).await;
-        nodes.wait_ready(&http, *id, "http").await;
-        nodes.wait_ready(&http, *id, "https").await;
-        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
-    }
-    load.stop().await.unwrap();
-    let verdict = chat.drain_and_check().await.unwrap();
-    assert!(verdict.acknowledged >= 150, "too little happened: {verdict}");
-
-    // Then accept only TLS. The clients have already switched.
-    let urls: Vec<String> = ids
-        .iter()
-        .map(|id| format!("https://{}", cluster.node(*id).address()))
-        .collect();
-    let stop = AtomicBool::new(false);
-    let change = async {
-        for id in &ids {
-            nodes.restart(*id, "https", &certs, *id, &[]).await;
-            nodes.wait_ready(&http, *id, "https").await;
-        }
-        eventually("every node is known by its new URL", WAIT_LIMIT, async || {
-            let answer = http.send(&urls[0], Call::get("/v1/cluster")).await;
-            let listed = answer.map_err(|error| error.to_string())?.json();
-            let listed = listed.map_err(|error| error.to_string())?.to_string();
-            let encrypted = listed.matches("https://").count();
-            (encrypted == ids.len()).then_some(()).ok_or(listed)
-        })
-        .await
-        .unwrap();
-        stop.store(true, Ordering::Relaxed);
-    };
-    let (written, ()) = tokio::join!(write(&http, &urls, &stop), change);
-    let room = http
-        .send(&urls[0], Call::get("/v1/rooms/tls"))
-        .await
-        .unwrap()
-        .json()
-        .unwrap();
-    assert!(
-        written > 0 && room["last_seq"] == written,
-        "{written} were acknowledged: {room}"
-    );
-    let plain = cluster.send(1, Call::get("/livez")).await.unwrap();
-    assert!(plain.status == 400 && plain.to_string().contains("https://"), "{plain}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_wrong_certificate_is_refused_and_a_hanging_certificate_file_does_not_block_exit() {
     let cluster = Arc::new(Cluster::options().tls(true).start().await.unwrap());
     let own = cluster.folder().join("certs");
@@ -241,4 +182,67 @@ async fn a_wrong_certificate_is_refused_and_a_hanging_certificate_file_does_not_
     third.signal(Signal::SIGTERM).unwrap();
     let ended = third.wait_exit(WAIT_LIMIT).await.unwrap();
     assert!(ended.success(), "{ended}: {}", third.log_tail(4 << 10));
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_running_cluster_changes_to_tls_node_by_node() {
+        let cluster = Arc::new(Cluster::options().start().await.unwrap());
+        let certs = certificates(&cluster, "certs").await;
+        let http = Http::trusting(Some(&certs.join("ca.crt"))).unwrap();
+        let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
+        cluster.create_room(1, "tls").await.unwrap();
+        let ids = cluster.ids();
+        let mut nodes = Nodes::of(cluster.clone()).await;
+
+        // First accept both TLS and plain connections, because clients and the other nodes do not use TLS yet.
+        let load = Load::on_all_nodes(&chat, 4, 1);
+        for id in &ids {
+            nodes.restart(*id, "http", &certs, *id, &["--tls-optional"]).await;
+            nodes.wait_ready(&http, *id, "http").await;
+            nodes.wait_ready(&http, *id, "https").await;
+            chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
+        }
+        load.stop().await.unwrap();
+        let verdict = chat.drain_and_check().await.unwrap();
+        assert!(verdict.acknowledged >= 150, "too little happened: {verdict}");
+
+        // Then accept only TLS. The clients have already switched.
+        let urls: Vec<String> = ids
+            .iter()
+            .map(|id| format!("https://{}", cluster.node(*id).address()))
+            .collect();
+        let stop = AtomicBool::new(false);
+        let change = async {
+            for id in &ids {
+                nodes.restart(*id, "https", &certs, *id, &[]).await;
+                nodes.wait_ready(&http, *id, "https").await;
+            }
+            eventually("every node is known by its new URL", WAIT_LIMIT, async || {
+                let answer = http.send(&urls[0], Call::get("/v1/cluster")).await;
+                let listed = answer.map_err(|error| error.to_string())?.json();
+                let listed = listed.map_err(|error| error.to_string())?.to_string();
+                let encrypted = listed.matches("https://").count();
+                (encrypted == ids.len()).then_some(()).ok_or(listed)
+            })
+            .await
+            .unwrap();
+            stop.store(true, Ordering::Relaxed);
+        };
+        let (written, ()) = tokio::join!(write(&http, &urls, &stop), change);
+        let room = http
+            .send(&urls[0], Call::get("/v1/rooms/tls"))
+            .await
+            .unwrap()
+            .json()
+            .unwrap();
+        assert!(
+            written > 0 && room["last_seq"] == written,
+            "{written} were acknowledged: {room}"
+        );
+        let plain = cluster.send(1, Call::get("/livez")).await.unwrap();
+        assert!(plain.status == 400 && plain.to_string().contains("https://"), "{plain}");
+    }
 }

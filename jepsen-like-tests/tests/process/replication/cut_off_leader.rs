@@ -109,44 +109,48 @@ async fn a_leader_that_receives_nothing_is_replaced() {
     chat.drain_and_check().await.unwrap();
 }
 
-/// A follower whose messages are lost cannot be elected. Pre-vote must keep it from raising its term, or it would
-/// depose the leader on its return. The test also checks that nodes reconnect after a connection reset.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_muted_follower_and_reset_connections_stop_nothing() {
-    let cluster = Arc::new(Cluster::options().breakable_links().start().await.unwrap());
-    let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    let leader = cluster.leader().await.unwrap();
-    let followers = cluster.others(leader);
-    let load = Load::start(&chat, &[leader], 4, 2);
-    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
-    chat.history.fault("mute", Some(followers[0]));
-    cluster.network().cut_one_way(followers[0], leader);
-    cluster.network().cut_one_way(followers[0], followers[1]);
-    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
-    let muted = cluster.expect(followers[0], Call::get("/livez"), 200).await.unwrap();
-    let led = cluster.expect(leader, Call::get("/livez"), 200).await.unwrap();
-    let term = |answer: &Response| {
-        answer
-            .header("X-Quorate-Term")
-            .and_then(|term| term.parse::<u64>().ok())
-            .unwrap()
-    };
-    assert!(
-        term(&muted) <= term(&led),
-        "the muted follower has campaigned to term {}",
-        term(&muted)
-    );
-    cluster.network().heal();
-    for _ in 0..5 {
-        chat.history.fault("reset", None);
-        for from in cluster.ids() {
-            for to in cluster.others(from) {
-                cluster.network().reset(from, to);
+mod long {
+    use super::*;
+
+    /// A follower whose messages are lost cannot be elected. Pre-vote must keep it from raising its term, or it would
+    /// depose the leader on its return. The test also checks that nodes reconnect after a connection reset.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_muted_follower_and_reset_connections_stop_nothing() {
+        let cluster = Arc::new(Cluster::options().breakable_links().start().await.unwrap());
+        let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
+        let leader = cluster.leader().await.unwrap();
+        let followers = cluster.others(leader);
+        let load = Load::start(&chat, &[leader], 4, 2);
+        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
+        chat.history.fault("mute", Some(followers[0]));
+        cluster.network().cut_one_way(followers[0], leader);
+        cluster.network().cut_one_way(followers[0], followers[1]);
+        chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
+        let muted = cluster.expect(followers[0], Call::get("/livez"), 200).await.unwrap();
+        let led = cluster.expect(leader, Call::get("/livez"), 200).await.unwrap();
+        let term = |answer: &Response| {
+            answer
+                .header("X-Quorate-Term")
+                .and_then(|term| term.parse::<u64>().ok())
+                .unwrap()
+        };
+        assert!(
+            term(&muted) <= term(&led),
+            "the muted follower has campaigned to term {}",
+            term(&muted)
+        );
+        cluster.network().heal();
+        for _ in 0..5 {
+            chat.history.fault("reset", None);
+            for from in cluster.ids() {
+                for to in cluster.others(from) {
+                    cluster.network().reset(from, to);
+                }
             }
+            chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
         }
-        chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
+        load.stop().await.unwrap();
+        cluster.wait_all_ready().await.unwrap();
+        chat.drain_and_check().await.unwrap();
     }
-    load.stop().await.unwrap();
-    cluster.wait_all_ready().await.unwrap();
-    chat.drain_and_check().await.unwrap();
 }

@@ -23,73 +23,77 @@ const CLIENTS: u64 = 8;
 const COPY_WITHIN: Duration = Duration::from_secs(60);
 const COPY_TIMEOUT: Duration = Duration::from_secs(2);
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn copies_of_a_write_are_applied_once() {
-    // With 800 writes, each client reaches its fourth round, which is the first to delete a room.
-    let (writes, kills) = if is_long_run() { (2000, 3) } else { (800, 1) };
-    let writes: u64 = std::env::var("QUORATE_TEST_WRITES").map_or(writes, |text| text.parse().unwrap());
-    let cluster = Arc::new(Cluster::options().nodes(5).start().await.unwrap());
-    let before = revision(&cluster).await.unwrap();
-    let done = Arc::new(AtomicU64::new(0));
-    let clients = (0..CLIENTS).map(|number| {
-        let client = Client {
-            cluster: cluster.clone(),
-            number,
-            written: 0,
-            random: number + 1,
-            done: done.clone(),
-            tally: Tally::default(),
-        };
-        tokio::spawn(client.write(writes / CLIENTS))
-    });
-    let clients: Vec<_> = clients.collect();
+mod long {
+    use super::*;
 
-    // Spread the kills evenly over the writes.
-    for kill in 1..=kills {
-        let upto = writes * kill / (kills + 1);
-        let reached = async || match done.load(Ordering::Relaxed) {
-            done if done >= upto => Ok(()),
-            done => Err(format!("{done} of {upto} writes")),
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn copies_of_a_write_are_applied_once() {
+        // With 800 writes, each client reaches its fourth round, which is the first to delete a room.
+        let (writes, kills) = if is_long_run() { (2000, 3) } else { (800, 1) };
+        let writes: u64 = std::env::var("QUORATE_TEST_WRITES").map_or(writes, |text| text.parse().unwrap());
+        let cluster = Arc::new(Cluster::options().nodes(5).start().await.unwrap());
+        let before = revision(&cluster).await.unwrap();
+        let done = Arc::new(AtomicU64::new(0));
+        let clients = (0..CLIENTS).map(|number| {
+            let client = Client {
+                cluster: cluster.clone(),
+                number,
+                written: 0,
+                random: number + 1,
+                done: done.clone(),
+                tally: Tally::default(),
+            };
+            tokio::spawn(client.write(writes / CLIENTS))
+        });
+        let clients: Vec<_> = clients.collect();
+
+        // Spread the kills evenly over the writes.
+        for kill in 1..=kills {
+            let upto = writes * kill / (kills + 1);
+            let reached = async || match done.load(Ordering::Relaxed) {
+                done if done >= upto => Ok(()),
+                done => Err(format!("{done} of {upto} writes")),
+            };
+            eventually("the writes progress", COPY_WITHIN * 4, reached)
+                .await
+                .unwrap();
+            let leader = cluster.leader().await.unwrap();
+            cluster.kill(leader).await.unwrap();
+            cluster.leader_after(leader).await.unwrap();
+            cluster.restart(leader).unwrap();
+        }
+        let mut all = Tally::default();
+        for client in clients {
+            all.add(&client.await.unwrap().unwrap());
+        }
+        println!("{all:?}");
+        assert!(all.writes >= writes / CLIENTS * CLIENTS);
+        assert!(all.copies > 3 * all.writes, "{all:?}");
+        assert!(all.replayed > all.writes, "{all:?}");
+        assert!(all.unknown > 0, "no copy has met a dead leader: {all:?}");
+        // Every write that changes something raises the store's revision by exactly one, however often it was sent.
+        let after = revision(&cluster).await.unwrap();
+        assert_eq!(after - before, all.changes, "{all:?}");
+        cluster.wait_all_ready().await.unwrap();
+        let verified = async || {
+            let answer = cluster
+                .send(1, Call::get("/v1/cluster/verify"))
+                .await
+                .map_err(|error| error.to_string())?;
+            match answer.status {
+                200 => Ok(answer),
+                _ => Err(answer.to_string()),
+            }
         };
-        eventually("the writes progress", COPY_WITHIN * 4, reached)
+        let verified = eventually("the states are compared", WAIT_LIMIT, verified)
             .await
             .unwrap();
-        let leader = cluster.leader().await.unwrap();
-        cluster.kill(leader).await.unwrap();
-        cluster.leader_after(leader).await.unwrap();
-        cluster.restart(leader).unwrap();
-    }
-    let mut all = Tally::default();
-    for client in clients {
-        all.add(&client.await.unwrap().unwrap());
-    }
-    println!("{all:?}");
-    assert!(all.writes >= writes / CLIENTS * CLIENTS);
-    assert!(all.copies > 3 * all.writes, "{all:?}");
-    assert!(all.replayed > all.writes, "{all:?}");
-    assert!(all.unknown > 0, "no copy has met a dead leader: {all:?}");
-    // Every write that changes something raises the store's revision by exactly one, however often it was sent.
-    let after = revision(&cluster).await.unwrap();
-    assert_eq!(after - before, all.changes, "{all:?}");
-    cluster.wait_all_ready().await.unwrap();
-    let verified = async || {
-        let answer = cluster
-            .send(1, Call::get("/v1/cluster/verify"))
-            .await
-            .map_err(|error| error.to_string())?;
-        match answer.status {
-            200 => Ok(answer),
-            _ => Err(answer.to_string()),
+        let nodes = verified.json().unwrap()["nodes"].as_array().unwrap().clone();
+        assert_eq!(nodes.len(), 5);
+        for node in nodes {
+            assert_eq!(node["differs"], json!(false), "{verified}");
+            assert!(node["hash"].is_string(), "{verified}");
         }
-    };
-    let verified = eventually("the states are compared", WAIT_LIMIT, verified)
-        .await
-        .unwrap();
-    let nodes = verified.json().unwrap()["nodes"].as_array().unwrap().clone();
-    assert_eq!(nodes.len(), 5);
-    for node in nodes {
-        assert_eq!(node["differs"], json!(false), "{verified}");
-        assert!(node["hash"].is_string(), "{verified}");
     }
 }
 

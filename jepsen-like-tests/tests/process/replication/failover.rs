@@ -71,11 +71,6 @@ async fn a_killed_leader_is_replaced_without_waiting_for_a_time_out() {
     replaces_killed_leaders(start_with_long_timeouts(false).await).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_killed_leader_is_replaced_without_a_time_out_over_tls() {
-    replaces_killed_leaders(start_with_long_timeouts_from(Cluster::options().tls(true), false).await).await;
-}
-
 async fn replaces_killed_leaders(cluster: Arc<Cluster>) {
     let chat = Chat::begin(cluster.clone(), &["hall", "den"]).await.unwrap();
     let load = Load::on_all_nodes(&chat, 6, 2);
@@ -107,29 +102,6 @@ async fn replaces_killed_leaders(cluster: Arc<Cluster>) {
     load.stop().await.unwrap();
     let verdict = chat.drain_and_check().await.unwrap();
     assert!(verdict.acknowledged >= 600, "too little happened: {verdict}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_terminated_leader_hands_over_without_a_failover() {
-    let cluster = start_with_long_timeouts(false).await;
-    let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    let load = Load::on_all_nodes(&chat, 4, 1);
-    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
-    let old = cluster.leader().await.unwrap();
-    let others = cluster.others(old);
-    let term_before = term(&cluster, old).await;
-    chat.history.fault("term", Some(old));
-    let status = cluster.terminate(old, WAIT_LIMIT).await.unwrap();
-    assert!(status.success(), "{status}");
-    let new = cluster.leader_after(old).await.unwrap();
-    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
-    assert_eq!(won(&cluster, &others, "transfer").await, 1.0);
-    assert_eq!(won(&cluster, &others, "failover").await, 0.0);
-    assert_eq!(term(&cluster, new).await, term_before + 1);
-    cluster.restart(old).unwrap();
-    cluster.wait_all_ready().await.unwrap();
-    load.stop().await.unwrap();
-    chat.drain_and_check().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -192,4 +164,36 @@ async fn a_paused_leader_is_replaced_before_the_time_out() {
     assert_eq!(lost.unwrap(), 1.0);
     cluster.resume(old).unwrap();
     cluster.wait_all_ready().await.unwrap();
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_killed_leader_is_replaced_without_a_time_out_over_tls() {
+        replaces_killed_leaders(start_with_long_timeouts_from(Cluster::options().tls(true), false).await).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_terminated_leader_hands_over_without_a_failover() {
+        let cluster = start_with_long_timeouts(false).await;
+        let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
+        let load = Load::on_all_nodes(&chat, 4, 1);
+        chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
+        let old = cluster.leader().await.unwrap();
+        let others = cluster.others(old);
+        let term_before = term(&cluster, old).await;
+        chat.history.fault("term", Some(old));
+        let status = cluster.terminate(old, WAIT_LIMIT).await.unwrap();
+        assert!(status.success(), "{status}");
+        let new = cluster.leader_after(old).await.unwrap();
+        chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
+        assert_eq!(won(&cluster, &others, "transfer").await, 1.0);
+        assert_eq!(won(&cluster, &others, "failover").await, 0.0);
+        assert_eq!(term(&cluster, new).await, term_before + 1);
+        cluster.restart(old).unwrap();
+        cluster.wait_all_ready().await.unwrap();
+        load.stop().await.unwrap();
+        chat.drain_and_check().await.unwrap();
+    }
 }

@@ -23,17 +23,21 @@ const LONG_ELECTION_TIMEOUTS: [&str; 4] = [
     "10000",
 ];
 
-/// The batches are just below 1 MiB each, and together exceed the 64 MiB that the leader allows for uncommitted writes.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn writes_beyond_the_leaders_queue_are_refused_and_nothing_breaks() {
-    let (refused, undecided) = write_without_majority(80, 16).await;
-    assert!(refused > 0 && undecided > 0, "{refused} refused, {undecided} undecided");
-}
-
 /// Smaller writes would be proposed in two entries, so two would have an unknown outcome.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_one_write_above_1_mib_is_in_flight() {
     assert_eq!(write_without_majority(4, 20).await, (3, 1));
+}
+
+mod long {
+    use super::*;
+
+    /// The batches are just below 1 MiB each, and together exceed the 64 MiB that the leader allows for uncommitted writes.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn writes_beyond_the_leaders_queue_are_refused_and_nothing_breaks() {
+        let (refused, undecided) = write_without_majority(80, 16).await;
+        assert!(refused > 0 && undecided > 0, "{refused} refused, {undecided} undecided");
+    }
 }
 
 /// Sends `commands` batches of `texts` messages at once while the followers are paused, and again after they resume.

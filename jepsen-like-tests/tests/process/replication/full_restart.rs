@@ -63,38 +63,42 @@ async fn a_repeated_send_after_a_full_restart_is_the_same_message() {
     assert_eq!((page.len(), last_seq), (2, 2));
 }
 
-/// A killed node loses the part of its state that was not on disk yet. It replays that part from the log once a leader
-/// has told it the commit index. Until then it must not serve reads.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_killed_node_never_shows_less_than_it_has_shown() {
-    const SENDS: u64 = 40;
-    let cluster = Cluster::options().start().await.unwrap();
-    cluster.create_room(1, "hall").await.unwrap();
-    let local = || Call::get(format!("{}?level=local", messages("hall"))).timeout(Duration::from_millis(200));
-    for round in 1..=3 {
-        let mut position = String::new();
-        for _ in 0..SENDS {
-            let call = Call::post(messages("hall"), &json!({ "text": "x" }));
-            position = cluster.expect(3, call, 201).await.unwrap().position().unwrap();
-        }
-        let all = local().min_position(&position).timeout(WAIT_LIMIT);
-        let shown = cluster.expect(3, all, 200).await.unwrap();
-        assert_eq!(page_of(&shown).unwrap().1, round * SENDS);
-        cluster.kill_together(&cluster.ids()).await.unwrap();
+mod long {
+    use super::*;
 
-        cluster.restart(3).unwrap();
-        let alone = eventually("the node answers", WAIT_LIMIT, async || {
-            cluster.send(3, local()).await.map_err(|error| error.to_string())
-        });
-        let alone = alone.await.unwrap();
-        match alone.status {
-            200 => assert_eq!(page_of(&alone).unwrap().1, round * SENDS, "{alone}"),
-            _ => assert_eq!(alone.code(), "not_ready", "{alone}"),
+    /// A killed node loses the part of its state that was not on disk yet. It replays that part from the log once a leader
+    /// has told it the commit index. Until then it must not serve reads.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_killed_node_never_shows_less_than_it_has_shown() {
+        const SENDS: u64 = 40;
+        let cluster = Cluster::options().start().await.unwrap();
+        cluster.create_room(1, "hall").await.unwrap();
+        let local = || Call::get(format!("{}?level=local", messages("hall"))).timeout(Duration::from_millis(200));
+        for round in 1..=3 {
+            let mut position = String::new();
+            for _ in 0..SENDS {
+                let call = Call::post(messages("hall"), &json!({ "text": "x" }));
+                position = cluster.expect(3, call, 201).await.unwrap().position().unwrap();
+            }
+            let all = local().min_position(&position).timeout(WAIT_LIMIT);
+            let shown = cluster.expect(3, all, 200).await.unwrap();
+            assert_eq!(page_of(&shown).unwrap().1, round * SENDS);
+            cluster.kill_together(&cluster.ids()).await.unwrap();
+
+            cluster.restart(3).unwrap();
+            let alone = eventually("the node answers", WAIT_LIMIT, async || {
+                cluster.send(3, local()).await.map_err(|error| error.to_string())
+            });
+            let alone = alone.await.unwrap();
+            match alone.status {
+                200 => assert_eq!(page_of(&alone).unwrap().1, round * SENDS, "{alone}"),
+                _ => assert_eq!(alone.code(), "not_ready", "{alone}"),
+            }
+            cluster.restart(1).unwrap();
+            cluster.restart(2).unwrap();
+            cluster.wait_all_ready().await.unwrap();
+            let shown = cluster.expect(3, local(), 200).await.unwrap();
+            assert_eq!(page_of(&shown).unwrap().1, round * SENDS);
         }
-        cluster.restart(1).unwrap();
-        cluster.restart(2).unwrap();
-        cluster.wait_all_ready().await.unwrap();
-        let shown = cluster.expect(3, local(), 200).await.unwrap();
-        assert_eq!(page_of(&shown).unwrap().1, round * SENDS);
     }
 }

@@ -22,24 +22,6 @@ async fn term(cluster: &Cluster) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn with_timers_that_fit_the_leader_stays() {
-    let options = Cluster::options().serve_args(&["--round-trip-ms", "60"]);
-    let cluster = Arc::new(options.breakable_links().start().await.unwrap());
-    cluster.network().set_round_trip(ROUND_TRIP);
-    let before = term(&cluster).await;
-    tokio::time::sleep(QUIET).await;
-    let quiet = term(&cluster).await;
-    assert!(quiet <= before + 1, "from term {before} to {quiet} while idle");
-    let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    let load = Load::on_all_nodes(&chat, 4, 2);
-    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
-    load.stop().await.unwrap();
-    chat.drain_and_check().await.unwrap();
-    let busy = term(&cluster).await;
-    assert!(busy <= before + 1, "from term {before} to {busy} under load");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_recommends_timers_for_a_long_round_trip() {
     let cluster = Cluster::options().breakable_links().start().await.unwrap();
     cluster.network().set_round_trip(ROUND_TRIP);
@@ -55,4 +37,26 @@ async fn a_node_recommends_timers_for_a_long_round_trip() {
     })
     .await
     .unwrap();
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn with_timers_that_fit_the_leader_stays() {
+        let options = Cluster::options().serve_args(&["--round-trip-ms", "60"]);
+        let cluster = Arc::new(options.breakable_links().start().await.unwrap());
+        cluster.network().set_round_trip(ROUND_TRIP);
+        let before = term(&cluster).await;
+        tokio::time::sleep(QUIET).await;
+        let quiet = term(&cluster).await;
+        assert!(quiet <= before + 1, "from term {before} to {quiet} while idle");
+        let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
+        let load = Load::on_all_nodes(&chat, 4, 2);
+        chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
+        load.stop().await.unwrap();
+        chat.drain_and_check().await.unwrap();
+        let busy = term(&cluster).await;
+        assert!(busy <= before + 1, "from term {before} to {busy} under load");
+    }
 }

@@ -522,15 +522,23 @@ proptest! {
         let mut twins = LogPair::new(open_format_1);
         steps.iter().for_each(|step| twins.play(step));
     }
+}
 
-    /// A log that starts in format 1 still equals the memory log after its conversion.
-    #[test]
-    fn a_converted_log_is_the_same(steps in prop::collection::vec(step(), 1..40), rest in prop::collection::vec(step(), 1..20)) {
-        let mut twins = LogPair::new(open_format_1);
-        steps.iter().for_each(|step| twins.play(step));
-        twins.open = open;
-        twins.reopen(true);
-        rest.iter().for_each(|step| twins.play(step));
+mod long {
+    use super::*;
+
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: 32, ..ProptestConfig::default() })]
+
+        /// A log that starts in format 1 still equals the memory log after its conversion.
+        #[test]
+        fn a_converted_log_is_the_same(steps in prop::collection::vec(step(), 1..40), rest in prop::collection::vec(step(), 1..20)) {
+            let mut twins = LogPair::new(open_format_1);
+            steps.iter().for_each(|step| twins.play(step));
+            twins.open = open;
+            twins.reopen(true);
+            rest.iter().for_each(|step| twins.play(step));
+        }
     }
 }
 

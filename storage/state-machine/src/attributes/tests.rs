@@ -84,16 +84,24 @@ proptest! {
         prop_assert_eq!(canonical::canonicalize(&text, usize::MAX).ok().flatten(), canonical_by_serde(&text), "{}", text);
         prop_assert_eq!(canonical::canonicalize(&text, 3).is_ok(), canonical_by_serde(&text).is_some(), "{}", text);
     }
+}
 
-    #[test]
-    fn merge_matches_serde_json(target in object_of(value()), patch in object_of(value())) {
-        let (target, patch) = (canonical_by_serde(&target).unwrap(), canonical_by_serde(&patch).unwrap());
-        // Using the target as its own patch exercises every nested key.
-        for patch in [&patch, &target] {
-            let mut expected = serde_json::from_str(&target).unwrap();
-            merge_trees(&mut expected, serde_json::from_str(patch).unwrap());
-            expected.sort_all_objects();
-            prop_assert_eq!(merge(Some(&target), patch), Ok(expected.to_string()));
+mod long {
+    use super::*;
+
+    proptest! {
+        #![proptest_config(Config { cases: 1500, rng_seed: RngSeed::Fixed(44), failure_persistence: None, ..Config::default() })]
+
+        #[test]
+        fn merge_matches_serde_json(target in object_of(value()), patch in object_of(value())) {
+            let (target, patch) = (canonical_by_serde(&target).unwrap(), canonical_by_serde(&patch).unwrap());
+            // Using the target as its own patch exercises every nested key.
+            for patch in [&patch, &target] {
+                let mut expected = serde_json::from_str(&target).unwrap();
+                merge_trees(&mut expected, serde_json::from_str(patch).unwrap());
+                expected.sort_all_objects();
+                prop_assert_eq!(merge(Some(&target), patch), Ok(expected.to_string()));
+            }
         }
     }
 }

@@ -134,62 +134,6 @@ fn a_member_who_rejoins_starts_with_the_room_summary() {
     }
 }
 
-#[test]
-fn members_beyond_the_limit_also_learn_of_a_room_deletion() {
-    let mut world = World::default();
-    let names: Vec<String> = (0..=MEMBERSHIPS_ENDED_MAX).map(|n| format!("u{n:05}")).collect();
-    let mut commands = vec![root(RaiseVersion { to: 4 }.into())];
-    commands.extend(names.iter().map(|name| create_user(name)));
-    commands.push(create_room("big".to_owned(), Vec::new()));
-    commands.extend(names.iter().map(|user| {
-        root(Command::PutMember(PutMember {
-            room: "big".to_owned(),
-            user: user.clone(),
-            role: None,
-        }))
-    }));
-    apply_ok(&mut world, &commands);
-    let begun = Position::after(
-        Epoch::FIRST,
-        SpaceId::MAIN,
-        world.query(Caller::Root, GetPosition).revision,
-    );
-    apply_ok(
-        &mut world,
-        &[root(Command::DeleteRoom(DeleteRoom { room: "big".to_owned() }))],
-    );
-    for user in [&names[0], names.last().unwrap()] {
-        for feed_query in [World::user_feed as FeedQuery, World::user_feed_by_rooms] {
-            let page = feed_query(&world, Caller::User(user.clone()), begun).answer.unwrap();
-            let left = FeedEventBody::Own(PrivateEvent::Left { room: "big".to_owned() });
-            let received = page.news.into_iter().map(|event| event.body);
-            assert_eq!(
-                received
-                    .filter(|body| *body != FeedEventBody::AllProfiles)
-                    .collect::<Vec<_>>(),
-                [left]
-            );
-        }
-        // A page that ends before the deletion reports it early.
-        let caller = Caller::User(user.clone());
-        let Memberships { user, rooms } = world.query(caller.clone(), ListMemberships).answer.unwrap();
-        let after = Position {
-            revision: Revision(begun.revision.0 - 1),
-            ..begun
-        };
-        let page = GetFeed {
-            user,
-            after,
-            through: begun.revision,
-            rooms: &rooms,
-        };
-        let query = WithDepartures::new(page, after, &rooms);
-        let (departures, _) = world.query(caller, query).answer.unwrap();
-        let departures = departures.iter().map(|departure| (&*departure.room, departure.rev.0));
-        assert_eq!(departures.collect::<Vec<_>>(), [("big", begun.revision.0 + 1)]);
-    }
-}
-
 fn rooms_of(world: &World, user: &str) -> Vec<String> {
     let caller = Caller::User(user.to_owned());
     let rooms = world
@@ -205,31 +149,6 @@ fn rooms_of(world: &World, user: &str) -> Vec<String> {
         .unwrap();
     assert_eq!(rooms.next, None);
     rooms.items.into_iter().map(|room| room.room).collect()
-}
-
-/// One command ends a bounded number of memberships, so a user in more rooms has to leave some first.
-#[test]
-fn a_user_in_too_many_rooms_must_leave_some_before_deletion() {
-    let mut world = World::default();
-    let mut commands = vec![create_user("a")];
-    commands.extend((0..=MEMBERSHIPS_ENDED_MAX).map(|n| create_room(format!("r{n}"), vec!["a".to_owned()])));
-    apply_ok(&mut world, &commands);
-    let delete = root(Command::DeleteUser(DeleteUser { user: "a".to_owned() }));
-    let before = world.memory.clone();
-    let refused = world.apply(EntryMeta::default(), &delete);
-    assert_eq!(refused.response.unwrap_err().code, Code::Conflict);
-    assert!(world.memory == before);
-
-    apply_ok(
-        &mut world,
-        &[root(Command::RemoveMember(RemoveMember {
-            room: "r7".to_owned(),
-            user: "a".to_owned(),
-        }))],
-    );
-    let outcome = world.apply(EntryMeta::default(), &delete);
-    assert_eq!(outcome.response, Ok(Response::Deleted(Deleted)));
-    assert_eq!(outcome.events.len(), MEMBERSHIPS_ENDED_MAX);
 }
 
 /// Deleting a room leaves the index rows of members beyond the limit behind. Those rows must stay invisible, even after
@@ -427,4 +346,89 @@ fn long_message_attributes_need_cluster_version_4() {
     apply_ok(&mut world, &[root(RaiseVersion { to: 4 }.into())]);
     assert_eq!(send(&mut world, MESSAGE_ATTRIBUTES_BYTES_MAX), Ok(()));
     assert_eq!(send(&mut world, MESSAGE_ATTRIBUTES_BYTES_MAX + 1), Err(Code::TooLarge));
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn members_beyond_the_limit_also_learn_of_a_room_deletion() {
+        let mut world = World::default();
+        let names: Vec<String> = (0..=MEMBERSHIPS_ENDED_MAX).map(|n| format!("u{n:05}")).collect();
+        let mut commands = vec![root(RaiseVersion { to: 4 }.into())];
+        commands.extend(names.iter().map(|name| create_user(name)));
+        commands.push(create_room("big".to_owned(), Vec::new()));
+        commands.extend(names.iter().map(|user| {
+            root(Command::PutMember(PutMember {
+                room: "big".to_owned(),
+                user: user.clone(),
+                role: None,
+            }))
+        }));
+        apply_ok(&mut world, &commands);
+        let begun = Position::after(
+            Epoch::FIRST,
+            SpaceId::MAIN,
+            world.query(Caller::Root, GetPosition).revision,
+        );
+        apply_ok(
+            &mut world,
+            &[root(Command::DeleteRoom(DeleteRoom { room: "big".to_owned() }))],
+        );
+        for user in [&names[0], names.last().unwrap()] {
+            for feed_query in [World::user_feed as FeedQuery, World::user_feed_by_rooms] {
+                let page = feed_query(&world, Caller::User(user.clone()), begun).answer.unwrap();
+                let left = FeedEventBody::Own(PrivateEvent::Left { room: "big".to_owned() });
+                let received = page.news.into_iter().map(|event| event.body);
+                assert_eq!(
+                    received
+                        .filter(|body| *body != FeedEventBody::AllProfiles)
+                        .collect::<Vec<_>>(),
+                    [left]
+                );
+            }
+            // A page that ends before the deletion reports it early.
+            let caller = Caller::User(user.clone());
+            let Memberships { user, rooms } = world.query(caller.clone(), ListMemberships).answer.unwrap();
+            let after = Position {
+                revision: Revision(begun.revision.0 - 1),
+                ..begun
+            };
+            let page = GetFeed {
+                user,
+                after,
+                through: begun.revision,
+                rooms: &rooms,
+            };
+            let query = WithDepartures::new(page, after, &rooms);
+            let (departures, _) = world.query(caller, query).answer.unwrap();
+            let departures = departures.iter().map(|departure| (&*departure.room, departure.rev.0));
+            assert_eq!(departures.collect::<Vec<_>>(), [("big", begun.revision.0 + 1)]);
+        }
+    }
+
+    /// One command ends a bounded number of memberships, so a user in more rooms has to leave some first.
+    #[test]
+    fn a_user_in_too_many_rooms_must_leave_some_before_deletion() {
+        let mut world = World::default();
+        let mut commands = vec![create_user("a")];
+        commands.extend((0..=MEMBERSHIPS_ENDED_MAX).map(|n| create_room(format!("r{n}"), vec!["a".to_owned()])));
+        apply_ok(&mut world, &commands);
+        let delete = root(Command::DeleteUser(DeleteUser { user: "a".to_owned() }));
+        let before = world.memory.clone();
+        let refused = world.apply(EntryMeta::default(), &delete);
+        assert_eq!(refused.response.unwrap_err().code, Code::Conflict);
+        assert!(world.memory == before);
+
+        apply_ok(
+            &mut world,
+            &[root(Command::RemoveMember(RemoveMember {
+                room: "r7".to_owned(),
+                user: "a".to_owned(),
+            }))],
+        );
+        let outcome = world.apply(EntryMeta::default(), &delete);
+        assert_eq!(outcome.response, Ok(Response::Deleted(Deleted)));
+        assert_eq!(outcome.events.len(), MEMBERSHIPS_ENDED_MAX);
+    }
 }

@@ -199,29 +199,6 @@ fn a_users_outbox_is_bounded_and_a_restored_store_has_none() {
 }
 
 #[test]
-fn an_upgrade_leaves_each_browser_to_its_newest_user_in_several_steps() {
-    // Each browser has three users. The one in the middle has registered last.
-    let register = |n| format!("@u{n} push-device d url=browser{} keys=1\n", n % 150);
-    let registrations: String = (0..150).chain(300..450).chain(150..300).map(register).collect();
-    let mut world = listening(450, &format!("{registrations}raise-version 5"));
-    let mut steps = 0;
-    while cleanup::is_due(&world.memory, SpaceId::MAIN).unwrap() {
-        let step = root(ContinueCleanup::default().into());
-        world.apply(EntryMeta::default(), &step).response.unwrap();
-        steps += 1;
-    }
-    assert_eq!(steps, 3);
-    let has_device = |n: &usize| {
-        !world
-            .query(Caller::User(format!("u{n}")), ListDevices)
-            .answer
-            .unwrap()
-            .is_empty()
-    };
-    assert!((0..450).filter(has_device).eq(150..300));
-}
-
-#[test]
 fn an_imported_reply_is_marked_once_there_is_a_matrix_pusher() {
     for (raise, marks) in [("raise-version 5", 0), ("raise-version 6", 1)] {
         let mut world = World::default();
@@ -239,5 +216,32 @@ fn an_imported_reply_is_marked_once_there_is_a_matrix_pusher() {
             bus::run(&mut world, 0, line).response.expect(line);
         }
         assert_eq!(bus::count(&world, |key| matches!(key, Key::ImportedAnswer(_))), marks);
+    }
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    fn an_upgrade_leaves_each_browser_to_its_newest_user_in_several_steps() {
+        // Each browser has three users. The one in the middle has registered last.
+        let register = |n| format!("@u{n} push-device d url=browser{} keys=1\n", n % 150);
+        let registrations: String = (0..150).chain(300..450).chain(150..300).map(register).collect();
+        let mut world = listening(450, &format!("{registrations}raise-version 5"));
+        let mut steps = 0;
+        while cleanup::is_due(&world.memory, SpaceId::MAIN).unwrap() {
+            let step = root(ContinueCleanup::default().into());
+            world.apply(EntryMeta::default(), &step).response.unwrap();
+            steps += 1;
+        }
+        assert_eq!(steps, 3);
+        let has_device = |n: &usize| {
+            !world
+                .query(Caller::User(format!("u{n}")), ListDevices)
+                .answer
+                .unwrap()
+                .is_empty()
+        };
+        assert!((0..450).filter(has_device).eq(150..300));
     }
 }

@@ -232,18 +232,6 @@ async fn rooms_are_found_by_name_only_by_those_who_may_see_them() {
 }
 
 #[tokio::test]
-async fn many_private_rooms_neither_hide_an_open_room_nor_appear_in_a_cursor() {
-    let node = Node::with_fixtures().await;
-    let private = (0..20_001).map(|number| group(format!("case{number}"), Vec::new(), None));
-    node.replica.apply_as_root(private);
-    let only_hall = (vec!["hall".to_owned()], None);
-    assert_eq!(page(&node, "bob", "rooms?public=true").await, only_hall);
-    // A filter over all rooms reads a bounded number for each page.
-    assert!(matches!(page(&node, "root", "rooms?q=hall").await, (names, Some(_)) if names.is_empty()));
-    assert_eq!(found(&node, "root", "rooms?q=hall").await, ["hall"]);
-}
-
-#[tokio::test]
 async fn rooms_are_filtered_by_an_attribute() {
     let node = Node::with_fixtures().await;
     let den = json!({"a": {"order": 8}, "app:url": "https://x/\"é", "open": true, "order": 7, "tags": [1]});
@@ -273,4 +261,20 @@ async fn rooms_are_filtered_by_an_attribute() {
     let first = page(&node, "root", "rooms?attribute=order:7").await;
     assert!(first.0.is_empty() && first.1.is_some());
     assert_eq!(found(&node, "root", "rooms?attribute=order:7").await, ["den", "hall"]);
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test]
+    async fn many_private_rooms_neither_hide_an_open_room_nor_appear_in_a_cursor() {
+        let node = Node::with_fixtures().await;
+        let private = (0..20_001).map(|number| group(format!("case{number}"), Vec::new(), None));
+        node.replica.apply_as_root(private);
+        let only_hall = (vec!["hall".to_owned()], None);
+        assert_eq!(page(&node, "bob", "rooms?public=true").await, only_hall);
+        // A filter over all rooms reads a bounded number for each page.
+        assert!(matches!(page(&node, "root", "rooms?q=hall").await, (names, Some(_)) if names.is_empty()));
+        assert_eq!(found(&node, "root", "rooms?q=hall").await, ["hall"]);
+    }
 }

@@ -70,102 +70,106 @@ async fn start_pebble(host: &Machine, validated: &Machine) -> ([Process; 2], Str
     )
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_request_fails_for_a_renewal_although_the_leader_dies_during_an_order() {
-    let [nodes @ .., acme] = machines::<4>();
-    let [one, two, three] = &nodes;
-    // The third machine answers the challenges, so the first certificate comes only when it has joined.
-    let ([names, pebble], root) = start_pebble(&acme, three).await;
-    let flags = format!(
-        "--domain {DOMAIN} --skip-dns-check --acme-directory https://{}:7100/dir --set acme_ca_file={} --set certificate_lifetime=20s",
-        acme.ip,
-        acme.path("ca.crt").display()
-    );
-    one.init(&flags).await;
-    for machine in [two, three] {
-        machine.join(&one.token("").await).await;
-    }
-    three.wait_roles(THREE).await;
-    one.run("room create tea").await;
-    let clients = nodes.each_ref().map(|machine| client(&root, machine));
-    let sent = Cell::new(0);
-    let send = async |index: usize| {
-        let request = clients[index].post(format!("https://{DOMAIN}:7100/v1/rooms/tea/messages"));
-        let request = request
-            .bearer_auth(one.read("root-token").trim())
-            .header("Idempotency-Key", sent.get());
-        let response = request.json(&json!({"text": "hello"})).send().await?;
-        let stored: Value = response.error_for_status()?.json().await?;
-        sent.set(sent.get() + 1);
-        assert_eq!(stored["seq"], sent.get(), "a message is lost or doubled");
-        reqwest::Result::Ok(())
-    };
-    for index in 0..3 {
-        eventually("the node has the certificate", WAIT_LIMIT, async || send(index).await)
-            .await
-            .unwrap();
-    }
+mod long {
+    use super::*;
 
-    let is_failing_over = Cell::new(false);
-    let with_load = async |running: &[usize], work: LocalBoxFuture<'_, ()>| {
-        let is_done = Cell::new(false);
-        let load = async {
-            for index in running.iter().cycle().take_while(|_| !is_done.get()) {
-                // A failover may ask the client to repeat a write. It must never break a handshake.
-                while let Err(error) = send(*index).await {
-                    let is_repeatable = error
-                        .status()
-                        .is_some_and(|status| matches!(status.as_u16(), 503 | 504));
-                    assert!(is_repeatable && is_failing_over.get(), "{error:?}");
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn no_request_fails_for_a_renewal_although_the_leader_dies_during_an_order() {
+        let [nodes @ .., acme] = machines::<4>();
+        let [one, two, three] = &nodes;
+        // The third machine answers the challenges, so the first certificate comes only when it has joined.
+        let ([names, pebble], root) = start_pebble(&acme, three).await;
+        let flags = format!(
+            "--domain {DOMAIN} --skip-dns-check --acme-directory https://{}:7100/dir --set acme_ca_file={} --set certificate_lifetime=20s",
+            acme.ip,
+            acme.path("ca.crt").display()
+        );
+        one.init(&flags).await;
+        for machine in [two, three] {
+            machine.join(&one.token("").await).await;
+        }
+        three.wait_roles(THREE).await;
+        one.run("room create tea").await;
+        let clients = nodes.each_ref().map(|machine| client(&root, machine));
+        let sent = Cell::new(0);
+        let send = async |index: usize| {
+            let request = clients[index].post(format!("https://{DOMAIN}:7100/v1/rooms/tea/messages"));
+            let request = request
+                .bearer_auth(one.read("root-token").trim())
+                .header("Idempotency-Key", sent.get());
+            let response = request.json(&json!({"text": "hello"})).send().await?;
+            let stored: Value = response.error_for_status()?.json().await?;
+            sent.set(sent.get() + 1);
+            assert_eq!(stored["seq"], sent.get(), "a message is lost or doubled");
+            reqwest::Result::Ok(())
+        };
+        for index in 0..3 {
+            eventually("the node has the certificate", WAIT_LIMIT, async || send(index).await)
+                .await
+                .unwrap();
+        }
+
+        let is_failing_over = Cell::new(false);
+        let with_load = async |running: &[usize], work: LocalBoxFuture<'_, ()>| {
+            let is_done = Cell::new(false);
+            let load = async {
+                for index in running.iter().cycle().take_while(|_| !is_done.get()) {
+                    // A failover may ask the client to repeat a write. It must never break a handshake.
+                    while let Err(error) = send(*index).await {
+                        let is_repeatable = error
+                            .status()
+                            .is_some_and(|status| matches!(status.as_u16(), 503 | 504));
+                        assert!(is_repeatable && is_failing_over.get(), "{error:?}");
+                    }
                 }
-            }
+            };
+            tokio::join!(load, work.map(|()| is_done.set(true)));
         };
-        tokio::join!(load, work.map(|()| is_done.set(true)));
-    };
-    let renewed = |renewals: usize| async move {
-        let mut seen = [BTreeSet::new(), BTreeSet::new()];
-        let look = async || {
-            seen[0].insert(two.read("keys/https.pem"));
-            seen[1].insert(two.read("keys/node.pem"));
-            seen.iter()
-                .all(|all| all.len() > renewals)
-                .then_some(())
-                .ok_or("not yet")
+        let renewed = |renewals: usize| async move {
+            let mut seen = [BTreeSet::new(), BTreeSet::new()];
+            let look = async || {
+                seen[0].insert(two.read("keys/https.pem"));
+                seen[1].insert(two.read("keys/node.pem"));
+                seen.iter()
+                    .all(|all| all.len() > renewals)
+                    .then_some(())
+                    .ok_or("not yet")
+            };
+            eventually("both are renewed", Duration::from_secs(90), look)
+                .await
+                .unwrap();
         };
-        eventually("both are renewed", Duration::from_secs(90), look)
+        with_load(&[0, 1, 2], renewed(1).boxed_local()).await;
+
+        one.run("node transfer --to 1").await;
+        // Without its name server, Pebble cannot finish the next order.
+        names.signal(Signal::SIGSTOP).unwrap();
+        let before = pebble.log_bytes();
+        let kill_during_order = async {
+            let has_begun = async || {
+                pebble
+                    .log_since(before)
+                    .contains("Starting 3 validations")
+                    .then_some(())
+                    .ok_or("no")
+            };
+            eventually("an order is being validated", Duration::from_secs(45), has_begun)
+                .await
+                .unwrap();
+            is_failing_over.set(true);
+            one.kill().await;
+            names.signal(Signal::SIGCONT).unwrap();
+            two.wait_roles("2 voter, 3 voter").await;
+        };
+        with_load(&[1, 2], kill_during_order.boxed_local()).await;
+        is_failing_over.set(false);
+        with_load(&[1, 2], renewed(2).boxed_local()).await;
+
+        // Both certificates of the first node have expired by now.
+        one.node.start().unwrap();
+        one.wait_roles(THREE).await;
+        eventually("the node has the certificate", WAIT_LIMIT, async || send(0).await)
             .await
             .unwrap();
-    };
-    with_load(&[0, 1, 2], renewed(1).boxed_local()).await;
-
-    one.run("node transfer --to 1").await;
-    // Without its name server, Pebble cannot finish the next order.
-    names.signal(Signal::SIGSTOP).unwrap();
-    let before = pebble.log_bytes();
-    let kill_during_order = async {
-        let has_begun = async || {
-            pebble
-                .log_since(before)
-                .contains("Starting 3 validations")
-                .then_some(())
-                .ok_or("no")
-        };
-        eventually("an order is being validated", Duration::from_secs(45), has_begun)
-            .await
-            .unwrap();
-        is_failing_over.set(true);
-        one.kill().await;
-        names.signal(Signal::SIGCONT).unwrap();
-        two.wait_roles("2 voter, 3 voter").await;
-    };
-    with_load(&[1, 2], kill_during_order.boxed_local()).await;
-    is_failing_over.set(false);
-    with_load(&[1, 2], renewed(2).boxed_local()).await;
-
-    // Both certificates of the first node have expired by now.
-    one.node.start().unwrap();
-    one.wait_roles(THREE).await;
-    eventually("the node has the certificate", WAIT_LIMIT, async || send(0).await)
-        .await
-        .unwrap();
+    }
 }

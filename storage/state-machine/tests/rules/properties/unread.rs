@@ -422,51 +422,55 @@ fn check_feed(world: &World, user: usize, after: u64, is_send: bool, [before, no
     }
 }
 
-#[test]
-fn unread_counts_match_the_history() {
-    seeded(
-        200,
-        (proptest::bool::weighted(0.2), vec(step(), 1..70)),
-        |(is_direct, steps)| {
-            let mut world = World::default();
-            let kind = if is_direct { "direct" } else { "public" };
-            let room = format!("create-room r {kind} members=ida,max");
-            for line in [
-                "raise-version 5",
-                "create-user ida",
-                "create-user max",
-                "create-user zoe",
-                &room,
-            ] {
-                run(&mut world, 0, line).response.unwrap();
-            }
-            let mut model = Model {
-                is_direct,
-                members: [0, 1].map(|user| (user, Member::default())).into(),
-                ..Model::default()
-            };
-            for step in steps {
-                let before: BTreeMap<usize, _> =
-                    model.members.keys().map(|user| (*user, model.counts(*user))).collect();
-                let (revision, last_seq) = (store_status(&world).revision.0, model.last_seq);
-                let Some(lines) = model.apply(step) else { continue };
-                for line in lines.lines() {
-                    run(&mut world, 0, line).response.expect(line);
+mod long {
+    use super::*;
+
+    #[test]
+    fn unread_counts_match_the_history() {
+        seeded(
+            200,
+            (proptest::bool::weighted(0.2), vec(step(), 1..70)),
+            |(is_direct, steps)| {
+                let mut world = World::default();
+                let kind = if is_direct { "direct" } else { "public" };
+                let room = format!("create-room r {kind} members=ida,max");
+                for line in [
+                    "raise-version 5",
+                    "create-user ida",
+                    "create-user max",
+                    "create-user zoe",
+                    &room,
+                ] {
+                    run(&mut world, 0, line).response.unwrap();
                 }
-                for &user in model.members.keys() {
-                    check_queries(&world, &model, user);
-                    if let Some(&before) = before.get(&user) {
-                        check_feed(
-                            &world,
-                            user,
-                            revision,
-                            model.last_seq > last_seq,
-                            [before, model.counts(user)],
-                        );
+                let mut model = Model {
+                    is_direct,
+                    members: [0, 1].map(|user| (user, Member::default())).into(),
+                    ..Model::default()
+                };
+                for step in steps {
+                    let before: BTreeMap<usize, _> =
+                        model.members.keys().map(|user| (*user, model.counts(*user))).collect();
+                    let (revision, last_seq) = (store_status(&world).revision.0, model.last_seq);
+                    let Some(lines) = model.apply(step) else { continue };
+                    for line in lines.lines() {
+                        run(&mut world, 0, line).response.expect(line);
+                    }
+                    for &user in model.members.keys() {
+                        check_queries(&world, &model, user);
+                        if let Some(&before) = before.get(&user) {
+                            check_feed(
+                                &world,
+                                user,
+                                revision,
+                                model.last_seq > last_seq,
+                                [before, model.counts(user)],
+                            );
+                        }
                     }
                 }
-            }
-            crate::indexes::check(&world);
-        },
-    );
+                crate::indexes::check(&world);
+            },
+        );
+    }
 }
