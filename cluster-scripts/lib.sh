@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Shared code for the scripts in this folder: paths, error handling, timed steps and builds. Source this file; do not
-# run it.
+# Shared code for the scripts in this folder: paths, error handling, waiting, timed steps, packages and builds. Source
+# this file; do not run it.
 
 repo=$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")/.." && pwd -P)
 
@@ -17,13 +17,15 @@ if ! command -v cargo >/dev/null 2>&1 && [[ -x ${CARGO_HOME:-${HOME:-}/.cargo}/b
     PATH=${CARGO_HOME:-$HOME/.cargo}/bin:$PATH
 fi
 
+script_name=${0##*/}
+
 die() {
-    printf '%s: %s\n' "${0##*/}" "$*" >&2
+    printf '%s: %s\n' "$script_name" "$*" >&2
     exit 1
 }
 
 usage_error() {
-    printf '%s: %s (see %s --help)\n' "${0##*/}" "$*" "${0##*/}" >&2
+    printf '%s: %s (see %s --help)\n' "$script_name" "$*" "$script_name" >&2
     exit 2
 }
 
@@ -37,6 +39,20 @@ now_ms() {
     local us=${EPOCHREALTIME/[.,]/}
     printf '%s' "${us%???}"
 }
+
+# wait_until MILLISECONDS COMMAND…: repeats the command until it succeeds. Fails if it has not succeeded in that time.
+# Each pause is a tenth of the time waited so far, from 10 to 200 ms, so that a long wait costs little CPU time.
+wait_until() {
+    local wait_began_us=${EPOCHREALTIME/[.,]/} waited_ms
+    until "${@:2}"; do
+        waited_ms=$(((${EPOCHREALTIME/[.,]/} - wait_began_us) / 1000))
+        ((waited_ms < $1)) || return 1
+        sleep "$((waited_ms < 100 ? 10 : waited_ms > 2000 ? 200 : waited_ms / 10))e-3"
+    done
+}
+
+# Prints a new secret of 256 bits, such as a root token.
+new_secret() { od -An -N32 -tx1 /dev/urandom | tr -d ' \n'; }
 
 # timed NAME COMMAND…: runs the command, prints its wall and CPU seconds, and adds them to `step_report`.
 # The CPU seconds are those of the processes that were waited for. They lack nodes that `cluster up` has detached.
@@ -147,26 +163,6 @@ npm_packages() (
     [[ $checksum != "$(cat node_modules/.installed 2>/dev/null)" ]] || exit 0
     npm ci --ignore-scripts --prefer-offline --no-audit --no-fund --loglevel error && echo "$checksum" >node_modules/.installed
 )
-
-# start_test_cluster DIR PORT: starts three nodes in DIR/cluster, and sets `test_port`. Node N serves clients at
-# test_port + N. It tries PORT and then three higher ranges, because another process may be using one.
-start_test_cluster() {
-    for test_port in $(seq "$2" 1000 $(($2 + 3000))); do
-        if "$repo/cluster-scripts/cluster" up --dir "$1/cluster" --client-port "$test_port" \
-            --peer-port $((test_port + 100)) >"$1/up.log" 2>&1; then return; fi
-        "$repo/cluster-scripts/cluster" down --dir "$1/cluster" >/dev/null 2>&1 || true
-        rm -rf -- "$1/cluster"
-    done
-    cat -- "$1/up.log" >&2
-    return 1
-}
-
-# make_certificate DIR: writes a self-signed certificate for 127.0.0.1 and its key to DIR/both.pem.
-make_certificate() {
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=localhost \
-        -addext subjectAltName=IP:127.0.0.1 -keyout "$1/key.pem" -out "$1/crt.pem" 2>/dev/null &&
-        cat -- "$1/crt.pem" "$1/key.pem" >"$1/both.pem"
-}
 
 # use_profile dev|release|dist|pgo: chooses the build, also for the scripts that this one runs.
 use_profile() {

@@ -106,57 +106,47 @@ wait_for_leader() {
         if node_pid "$i" >/dev/null; then up=$((up + 1)); fi
     done
     ((up > 0)) || return 1
-    local deadline=$(($(now_ms) + $1))
-    until find_leader; do
-        (($(now_ms) < deadline)) || return 1
-        sleep 0.05
-    done
+    wait_until "$1" find_leader
 }
 
 wait_ready() {
-    local i deadline=$(($(now_ms) + READY_MS_MAX))
+    local i
     for i in "$@"; do
-        until is_ready "$i"; do
-            node_pid "$i" >/dev/null || node_died "$i"
-            if (($(now_ms) >= deadline)); then
-                echo "cluster: node $i is not ready after $((READY_MS_MAX / 1000)) s; the end of $dir/node-$i.log:" >&2
-                tail -n 20 -- "$dir/node-$i.log" >&2
-                exit 1
-            fi
-            sleep 0.05
-        done
+        wait_until "$READY_MS_MAX" alive_and is_ready "$i" && continue
+        echo "cluster: node $i is not ready after $((READY_MS_MAX / 1000)) s; the end of $dir/node-$i.log:" >&2
+        tail -n 20 -- "$dir/node-$i.log" >&2
+        exit 1
     done
 }
 
 # Waits until the node has applied every entry that is in any node's log now. A node that has just started may be ready
 # before it knows how many entries it missed.
 wait_caught_up() {
-    local i=$1 deadline=$(($(now_ms) + READY_MS_MAX)) line last target='' applied
-    while true; do
-        if members_of_leader; then
-            if [[ -z $target ]]; then
-                while IFS= read -r line; do
-                    last=$(number last_log "$line")
-                    if ((${last:-0} > ${target:-0})); then target=$last; fi
-                done <<<"$members"
-            fi
-            applied=$(number applied "$(grep "^{\"id\":${i}[,}]" <<<"$members" || true)")
-            if [[ -n $target ]] && ((${applied:-0} >= target)); then return 0; fi
-        fi
-        node_pid "$i" >/dev/null || node_died "$i"
-        (($(now_ms) < deadline)) || die "node $i has not caught up after $((READY_MS_MAX / 1000)) s: it has applied ${applied:-nothing} of ${target:-?}"
-        sleep 0.1
-    done
+    local target='' applied=''
+    wait_until "$READY_MS_MAX" alive_and is_caught_up "$1" ||
+        die "node $1 has not caught up after $((READY_MS_MAX / 1000)) s: it has applied ${applied:-nothing} of ${target:-?}"
 }
 
+# Sets `applied`, and at the first answer `target`.
+is_caught_up() {
+    local line last
+    members_of_leader || return 1
+    if [[ -z $target ]]; then
+        while IFS= read -r line; do
+            last=$(number last_log "$line")
+            if ((${last:-0} > ${target:-0})); then target=$last; fi
+        done <<<"$members"
+    fi
+    applied=$(number applied "$(grep "^{\"id\":${1}[,}]" <<<"$members" || true)")
+    [[ -n $target ]] && ((${applied:-0} >= target))
+}
+
+listens_for_clients() { listens $((client_port + $1)); }
+
 wait_listens() {
-    local i deadline=$(($(now_ms) + LISTEN_MS_MAX))
+    local i
     for i in "$@"; do
-        until listens $((client_port + i)); do
-            node_pid "$i" >/dev/null || node_died "$i"
-            (($(now_ms) < deadline)) || die "node $i does not listen after $((LISTEN_MS_MAX / 1000)) s; see $dir/node-$i.log"
-            sleep 0.02
-        done
-        node_pid "$i" >/dev/null || node_died "$i"
+        wait_until "$LISTEN_MS_MAX" alive_and listens_for_clients "$i" ||
+            die "node $i does not listen after $((LISTEN_MS_MAX / 1000)) s; see $dir/node-$i.log"
     done
 }

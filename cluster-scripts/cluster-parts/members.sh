@@ -38,13 +38,12 @@ hand_over() {
         echo "node $1 has not handed leadership over yet ($(problem)); it will do so when it shuts down" >&2
         return 0
     fi
-    local new deadline=$(($(now_ms) + LEADER_MS_MAX))
-    until new=$(find_leader) && [[ $new != "$1" ]]; do
-        (($(now_ms) < deadline)) || return 0
-        sleep 0.05
-    done
-    echo "node $1 has handed leadership over to node $new"
+    local new
+    if wait_until "$LEADER_MS_MAX" another_leads "$1"; then echo "node $1 has handed leadership over to node $new"; fi
 }
+
+# Sets `new` to the leader.
+another_leads() { new=$(find_leader) && [[ $new != "$1" ]]; }
 
 cmd_add() {
     need_cluster
@@ -81,25 +80,24 @@ cmd_add() {
 # Waits until the node is a voter. Prints each step, and its progress once a second. If a step fails because the leader
 # changed, the node retries it. If the node gives up, its process exits.
 wait_voter() {
-    local i=$1 deadline=$(($(now_ms) + ADD_MS_MAX)) change step detail shown='' shown_at=0
-    while true; do
-        node_pid "$i" >/dev/null || node_died "$i"
-        change='' step=''
-        if is_voter "$i"; then step='done'; fi
-        change=$(change_of "$i")
-        if [[ -n $change ]]; then step=$(field step "$change"); fi
-        [[ $step != 'done' ]] || return 0
-        if [[ -n $change ]]; then
-            detail=$(field detail "$change")
-            if [[ $step != "${shown%% *}" ]] || { [[ "$step $detail" != "$shown" ]] && (($(now_ms) > shown_at + 1000)); }; then
-                shown="$step $detail" shown_at=$(now_ms)
-                echo "  ${step//_/ }${detail:+: $detail}"
-            fi
-        fi
-        (($(now_ms) < deadline)) ||
-            die "node $i is not a voter after $((ADD_MS_MAX / 1000)) s; see 'cluster status' and $dir/node-$i.log"
-        sleep 0.1
-    done
+    local shown='' shown_at=0
+    wait_until "$ADD_MS_MAX" alive_and has_joined "$1" ||
+        die "node $1 is not a voter after $((ADD_MS_MAX / 1000)) s; see 'cluster status' and $dir/node-$1.log"
+}
+
+has_joined() {
+    local change step='' detail
+    if is_voter "$1"; then step='done'; fi
+    change=$(change_of "$1")
+    if [[ -n $change ]]; then step=$(field step "$change"); fi
+    [[ $step != 'done' ]] || return 0
+    [[ -n $change ]] || return 1
+    detail=$(field detail "$change")
+    if [[ $step != "${shown%% *}" ]] || { [[ "$step $detail" != "$shown" ]] && (($(now_ms) > shown_at + 1000)); }; then
+        shown="$step $detail" shown_at=$(now_ms)
+        echo "  ${step//_/ }${detail:+: $detail}"
+    fi
+    return 1
 }
 
 # Cleans up after a failed `add`, so that no half-added node is left running.
@@ -115,6 +113,12 @@ undo_add() {
     fi
 }
 
+# request_removal LEADER NODE: fails while an earlier change or a leadership transfer is in progress. Both end quickly.
+request_removal() {
+    call DELETE "$1" "/v1/cluster/nodes/$2"
+    ! [[ $http_status == 503 || ($http_status == 409 && $(problem) == *'under way'*) ]]
+}
+
 cmd_remove() {
     need_cluster
     ((${#words[@]} == 1)) || usage_error "remove takes one node"
@@ -123,14 +127,7 @@ cmd_remove() {
     choose "${words[@]}"
     local gone=${chosen[0]} leader
     leader=$(wait_for_leader "$LEADER_MS_MAX") || die "there is no leader, so no node can be removed"
-    local deadline=$(($(now_ms) + LEADER_MS_MAX))
-    while true; do
-        call DELETE "$leader" "/v1/cluster/nodes/$gone"
-        # Retry while an earlier change or a leadership transfer is in progress. Both finish quickly.
-        [[ $http_status == 503 || ($http_status == 409 && $(problem) == *'under way'*) ]] || break
-        (($(now_ms) < deadline)) || break
-        sleep 0.2
-    done
+    wait_until "$LEADER_MS_MAX" request_removal "$leader" "$gone" || true
     case $http_status in
     204) echo "node $gone is no longer part of the cluster" ;;
     404)

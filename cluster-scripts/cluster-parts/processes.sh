@@ -77,12 +77,15 @@ spawn() {
     printf '%s %s\n' "$pid" "$stat_start" >"$dir/node-$i.pid.new"
     mv -f -- "$dir/node-$i.pid.new" "$dir/node-$i.pid"
     # Between fork and exec the process still has this script's command line.
-    local deadline=$(($(now_ms) + 10000))
-    until node_pid "$i" >/dev/null; do
-        if ! read_stat "$pid" || [[ $stat_state == [ZX] ]]; then node_died "$i"; fi
-        (($(now_ms) < deadline)) || die "node $i did not start within 10 s"
-        sleep 0.01
-    done
+    wait_until 10000 has_started "$i" "$pid" || die "node $i did not start within 10 s"
+}
+
+# has_started NODE PID: succeeds if the process has become the node. Ends the script if it has exited.
+has_started() {
+    local stat_state stat_start
+    if node_pid "$1" >/dev/null; then return 0; fi
+    if ! read_stat "$2" || [[ $stat_state == [ZX] ]]; then node_died "$1"; fi
+    return 1
 }
 
 node_died() {
@@ -91,13 +94,19 @@ node_died() {
     exit 1
 }
 
-wait_gone() {
-    local i=$1 deadline=$(($(now_ms) + $2))
-    while node_pid "$i" >/dev/null; do
-        (($(now_ms) < deadline)) || return 1
-        sleep 0.01
-    done
+# alive_and COMMAND NODE: runs the command with the node as its argument. Ends the script if the node has exited.
+alive_and() {
+    local status=0
+    "$@" || status=$?
+    node_pid "$2" >/dev/null || node_died "$2"
+    return "$status"
 }
+
+is_gone() { ! node_pid "$1" >/dev/null; }
+is_not_running() { [[ $(node_state "$1") != running ]]; }
+
+# wait_gone NODE MILLISECONDS
+wait_gone() { wait_until "$2" is_gone "$1"; }
 
 signal() {
     local pid

@@ -1,13 +1,14 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154
 # Three containers with a minimal Debian and systemd on a private network, for checks/package and checks/setup. Source
-# this file after lib.sh. Everything is removed when the script ends.
+# this file after `set_up`. Everything is removed when the script ends.
 
 if ((EUID != 0)); then
     echo 'NOT RUN: containers need root' >&2
     exit 3
 fi
 
-work=$(mktemp -d)
+WAIT_MS_MAX=120000
+
 # Network namespace names are global to the machine, so include the pid.
 net=quorate-$$
 declare -A supervisor=() init=()
@@ -24,10 +25,10 @@ finish() {
     stop_machines
     wait
     for i in 1 2 3; do
-        if mountpoint -q "$work/$i/root"; then umount "$work/$i/root"; fi
+        if mountpoint -q "$dir/$i/root"; then umount "$dir/$i/root"; fi
     done
     for i in "${namespaces[@]}"; do ip netns delete "$i" 2>/dev/null || true; done
-    rm -rf -- "$work"
+    rm -rf -- "$dir"
 }
 trap finish EXIT
 
@@ -52,8 +53,8 @@ bare_debian() {
     base=$cache/debian-$suite
     if [[ ! -d $base ]]; then
         mkdir -p -- "$cache"
-        debootstrap --variant=minbase --include=systemd-sysv "$suite" "$base.new" "$mirror" >"$work/debootstrap.log" ||
-            { tail -n 20 "$work/debootstrap.log" && return 1; }
+        debootstrap --variant=minbase --include=systemd-sysv "$suite" "$base.new" "$mirror" >"$dir/debootstrap.log" ||
+            { tail -n 20 "$dir/debootstrap.log" && return 1; }
         mv -- "$base.new" "$base"
     fi
 }
@@ -81,7 +82,7 @@ machine() {
         mkdir -p -- "$group"
         echo "$BASHPID" >"$group/cgroup.procs"
     done
-    exec systemd-nspawn --quiet --boot --directory="$work/$1/root" --machine="quorate-$1" --register=no --keep-unit \
+    exec systemd-nspawn --quiet --boot --directory="$dir/$1/root" --machine="quorate-$1" --register=no --keep-unit \
         --network-namespace-path="/run/netns/$net-$1" --resolv-conf=off --console=pipe
 }
 
@@ -103,8 +104,8 @@ start_machines() {
     ip -n "$net" link set switch up
     for i in 1 2 3; do
         plug_in "$i"
-        mkdir -p -- "$work/$i"/{root,upper,work}
-        mount -t overlay overlay -o "lowerdir=$base,upperdir=$work/$i/upper,workdir=$work/$i/work" "$work/$i/root"
+        mkdir -p -- "$dir/$i"/{root,upper,work}
+        mount -t overlay overlay -o "lowerdir=$base,upperdir=$dir/$i/upper,workdir=$dir/$i/work" "$dir/$i/root"
     done
     boot_machines
 }
@@ -112,14 +113,14 @@ start_machines() {
 boot_machines() {
     local i
     for i in 1 2 3; do
-        machine "$i" </dev/null >"$work/$i/console" 2>&1 &
+        machine "$i" </dev/null >"$dir/$i/console" 2>&1 &
         supervisor[$i]=$!
     done
     for i in 1 2 3; do
         until init[$i]=$(pgrep --parent "${supervisor[$i]}") && inside "$i" systemctl is-system-running --wait >/dev/null 2>&1; do
             if ! kill -0 "${supervisor[$i]}" 2>/dev/null; then
                 echo 'NOT RUN: Debian does not start in a container here:' >&2
-                tail -n 5 "$work/$i/console" >&2
+                tail -n 5 "$dir/$i/console" >&2
                 return 3
             fi
             # `degraded` also counts as booted: some services fail because a container is not a full machine.
@@ -136,6 +137,11 @@ part() {
     "${@:2}"
     printf '%s: %d s\n' "$1" $((SECONDS - began))
 }
+# eventually WHAT COMMAND…: repeats the command until it succeeds.
+eventually() {
+    wait_until "$WAIT_MS_MAX" attempt "${@:2}" || die "not within $((WAIT_MS_MAX / 1000)) s: $1: $(<"$dir/attempt")"
+}
+attempt() { "$@" >"$dir/attempt" 2>&1; }
 # expect WHAT COMMAND…: the command must succeed. refuse WHAT COMMAND…: the command must fail.
 expect() { "${@:2}" || die "expected, but not true: $1"; }
 refuse() { if "${@:2}"; then die "true, but should not be: $1"; fi; }
@@ -144,6 +150,6 @@ status_of() { inside "$1" systemctl show --value --property StatusText quorate; 
 main_pid() { inside "$1" systemctl show --value --property MainPID quorate; }
 # install_package N FILE
 install_package() {
-    cp -- "$2" "$work/$1/root/root/quorate.deb"
+    cp -- "$2" "$dir/$1/root/root/quorate.deb"
     inside "$1" dpkg --install /root/quorate.deb 2>&1
 }
