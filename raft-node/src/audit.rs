@@ -20,6 +20,7 @@ use quorate_state_machine::feeds::audit::{self, AuditPage};
 use quorate_state_machine::feeds::journal;
 use quorate_state_machine::{Command, Fatal, KeepAudit, Position, SpaceId, Topic};
 use quorate_storage::block_in_place_if;
+use quorate_storage::hold_points::HoldPoint;
 use quorate_storage::state::StateStore;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -113,6 +114,7 @@ impl<S: StateStore> NodeCore<S> {
             }
             is_written |= !lines.is_empty();
             output.write(lines).await;
+            HoldPoint::AuditWritten.reach().await;
             position = next;
             let due = kept_at + if is_written { SAVE_INTERVAL } else { IDLE_SAVE_INTERVAL };
             if kept != position && (is_last || due <= Instant::now()) {

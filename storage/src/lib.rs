@@ -15,6 +15,8 @@ mod consistency;
 mod error;
 pub mod files;
 mod framing;
+#[doc(hidden)]
+pub mod hold_points;
 mod jitter;
 pub mod log;
 pub mod node_dir;

@@ -125,6 +125,10 @@ pub(crate) fn run() -> ExitCode {
             Failure::Local(error).report(&Output::new(Format::Table))
         });
     }
+    if let Some(names) = quorate_storage::hold_points::init() {
+        println!("hold points: {}", names.join(" "));
+        return ExitCode::SUCCESS;
+    }
     let matches = definition().try_get_matches();
     // Clap returns the help as an error. Only then is it worth the time to group the commands.
     let matches = matches.or_else(|_| help::in_groups(definition()).try_get_matches());

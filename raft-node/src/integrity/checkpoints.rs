@@ -12,6 +12,7 @@ use quorate_storage::transfer::SnapshotDir;
 
 use crate::node::NodeCore;
 use crate::peers::snapshot::transfers::Approver;
+use crate::raft::snapshots::Snapshot;
 
 /// The rate of a check that somebody waits for. It leaves a usual SSD time for the syncs of the log.
 const URGENT_BYTES_PER_S: u64 = 256 << 20;
@@ -34,9 +35,8 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Reads all tables of the present state from the disk, and reports damage to the store.
-    pub(crate) async fn check_own_tables(&self, bytes_per_s: u64) -> Result<(), String> {
-        let snapshot = self.snapshots.take().await.map_err(|error| error.to_string())?;
+    /// Reads all tables of a new snapshot of the state from the disk, and reports damage to the store.
+    pub(crate) async fn check_own_tables(&self, snapshot: Snapshot, bytes_per_s: u64) -> Result<(), String> {
         let files = snapshot.snapshot.expect("a new snapshot has files");
         let checked = self.read_tables(files.path(), bytes_per_s).await;
         if let Err(Fatal::Corrupt(reason)) = &checked {
@@ -66,7 +66,8 @@ impl<S: StateStore> NodeCore<S> {
         if let Err(Fatal::Corrupt(_)) = checked {
             self.snapshots.discard_files(|path| path == dir);
             // The state may have rewritten the damaged table since.
-            self.check_own_tables(URGENT_BYTES_PER_S).await?;
+            let snapshot = self.snapshots.take().await.map_err(|error| error.to_string())?;
+            self.check_own_tables(snapshot, URGENT_BYTES_PER_S).await?;
         }
         checked.map(drop).map_err(|error| error.to_string())
     }

@@ -18,6 +18,7 @@ use quorate_state_machine::moderation::{retention, suspensions};
 use quorate_state_machine::{
     AdvanceRedactions, Command, RedactMessage, Revision, RoomId, SpaceId, SweepFiles, TrimRoom,
 };
+use quorate_storage::hold_points::HoldPoint;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
@@ -60,6 +61,7 @@ pub(crate) async fn enforce_retention<S: StateStore>(core: Arc<NodeCore<S>>) {
             }
         }
         if trimmed.elapsed() >= TRIM_EVERY || erasure.is_some() {
+            HoldPoint::SweepDue.reach().await;
             core.trim_rooms().await;
             core.sweep_files().await;
             core.free_file_space().await;
@@ -142,7 +144,11 @@ impl<S: StateStore> NodeCore<S> {
         let Some(Some(step)) = self.scan_or_stop(|view| erasure::next_step(view, SpaceId::MAIN, now_ms)) else {
             return false;
         };
-        self.take_step(step.into()).await
+        let has_more = self.take_step(step.into()).await;
+        if has_more {
+            HoldPoint::ErasureStep.reach().await;
+        }
+        has_more
     }
 
     /// Proposes one step of long work, and returns whether more is ready. If so, it first rests.

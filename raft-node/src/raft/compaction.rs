@@ -13,6 +13,7 @@ use std::time::Duration;
 use openraft::async_runtime::WatchReceiver;
 use openraft::storage::RaftSnapshotBuilder;
 use quorate_state_machine::planted::Check;
+use quorate_storage::hold_points::HoldPoint;
 use quorate_storage::log::LogStore;
 use quorate_storage::state::StateStore;
 use rand::{Rng, RngExt};
@@ -72,6 +73,7 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
             () = core.compaction.wake.notified() => {}
             () = tokio::time::sleep(CHECK_INTERVAL) => {}
         }
+        HoldPoint::CompactionDue.reach().await;
         // A replica has had one pass of this loop to fetch the entries.
         if log.state().purged.map_or(0, |id| id.index) < purge_due {
             stop_streams_to_replicas(&core, purge_due);
@@ -234,6 +236,7 @@ pub(crate) async fn take_snapshot<S: StateStore>(core: &NodeCore<S>, snapshots: 
     let applied = core.applied.borrow().index();
     // This also syncs the state, so recovery after a crash does not need the entries that are purged afterwards.
     snapshots.prepare().await?;
+    HoldPoint::SnapshotWritten.reach().await;
     let mut metrics = core.raft.metrics();
     let before = metrics.borrow_watched().snapshot;
     if let Some(covered) = before.filter(|id| id.index >= applied) {

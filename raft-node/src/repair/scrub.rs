@@ -7,6 +7,7 @@ use std::time::Duration;
 use prometheus::Registry;
 use quorate_state_machine::planted::Check;
 use quorate_storage::block_in_place;
+use quorate_storage::hold_points::HoldPoint;
 use quorate_storage::log::DiskLog;
 use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::RocksState;
@@ -99,6 +100,12 @@ impl Scrubber {
             return Ok(());
         }
         let bytes = block_in_place(|| core.state.stats().disk_bytes);
+        let check = async {
+            let snapshot = core.snapshots.take().await?;
+            HoldPoint::ScrubCheckpoint.reach().await;
+            let checked = core.check_own_tables(snapshot, BYTES_PER_S.max(bytes / DURATION_MAX.as_secs()));
+            checked.await.map_err(anyhow::Error::msg)
+        };
         // The check keeps the tables that the state rewrites meanwhile.
         let disk_is_low = async {
             while !core.disk.is_low() {
@@ -108,9 +115,7 @@ impl Scrubber {
         tokio::select! {
             biased;
             () = disk_is_low => anyhow::bail!("it is nearly full"),
-            checked = core.check_own_tables(BYTES_PER_S.max(bytes / DURATION_MAX.as_secs())) => {
-                checked.map_err(anyhow::Error::msg)
-            }
+            checked = check => checked,
         }
     }
 

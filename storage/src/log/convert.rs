@@ -15,6 +15,7 @@ use super::segments::{self, Segments};
 use super::store::Store;
 use super::{LogId, LogOptions};
 use crate::error::OpenError;
+use crate::hold_points::HoldPoint;
 use crate::small_file;
 
 const TEMP_DIR: &str = "converting";
@@ -43,6 +44,7 @@ pub(super) fn convert(dir: &Path, store: &Store, log: &Recovered, options: &LogO
     copy(&beside, store, log, options).map_err(failed)?;
     std::fs::rename(&beside, dir.join(SEGMENTS)).map_err(failed)?;
     small_file::sync_dir(dir).map_err(failed)?;
+    HoldPoint::LogConverted.reach_blocking();
     Ok(true)
 }
 
@@ -63,6 +65,7 @@ fn copy(beside: &Path, store: &Store, log: &Recovered, options: &LogOptions) -> 
         };
         next = last.index + 1;
         write(vec![Op::Append(records)], Some(last))?;
+        HoldPoint::LogConverting.reach_blocking();
         if said.elapsed() >= PROGRESS_LOG_INTERVAL {
             said = Instant::now();
             let percent = (next - log.first) * 100 / (log.next - log.first);

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use quorate_cli::terminal::exit::Failure;
+use quorate_storage::hold_points::HoldPoint;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::progress::Step;
@@ -47,6 +48,7 @@ impl Worker<'_> {
         let mut pause = CHECK_EVERY;
         loop {
             sleep(pause).await;
+            HoldPoint::BackupCheckDue.reach().await;
             let (began, copied) = (Instant::now(), *self.copied.borrow());
             // The other tasks report a place that cannot be listed.
             if let Ok(timeline) = self.repository.recent_timeline().await

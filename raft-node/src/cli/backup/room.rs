@@ -20,6 +20,7 @@ use quorate_client::wire::{self, Attributes, NewRoom};
 use quorate_state_machine::entity::Posting;
 use quorate_state_machine::later_deletions::{name_of_room, room_named};
 use quorate_state_machine::{Join, Role, Room, RoomKind, Seq};
+use quorate_storage::hold_points::HoldPoint;
 use quorate_storage::state::{StateStore, inspect_checkpoint};
 use raft_node::backup::repository::Repository;
 use raft_node::backup::repository::timeline::Base;
@@ -114,6 +115,7 @@ pub(super) async fn restore(
             printed @ (Ok(()) | Err(Failure::StdoutClosed | Failure::OutputFailed(_))) => printed,
             Err(failure) => return Err(failure),
         };
+        HoldPoint::RoomImported.reach().await;
         let (left_out, owner) = target.add_members(&old).await?;
         // A banned user's messages could not have been imported.
         let unbanned = target.ban(&old.bans).await?;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use quorate_storage::hold_points::HoldPoint;
 use quorate_storage::log::{LogId, Vote};
 use quorate_storage::state::StateStore;
 
@@ -70,7 +71,10 @@ impl<S: StateStore> Session<S> {
                 self.receiver.begin(vote, last_log_id, &membership.0, manifest).await?;
                 return self.begun(vote, last_log_id, total_bytes);
             }
-            Request::SnapshotChunk(chunk) => self.receiver.chunk(chunk).await?,
+            Request::SnapshotChunk(chunk) => {
+                self.receiver.chunk(chunk).await?;
+                HoldPoint::ChunkStored.reach().await;
+            }
             Request::SnapshotOrigin(origin) => self.origin = origin,
             Request::SnapshotEnd if self.is_needless => return Ok(Reply::SnapshotInstalled(Ok(self.core.vote()))),
             Request::SnapshotEnd => return Ok(Reply::SnapshotInstalled(Ok(self.install().await?))),
