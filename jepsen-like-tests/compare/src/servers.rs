@@ -1,13 +1,13 @@
 //! Manages the processes of one system and their directory. Dropping `Servers` removes both. The processes also exit if
 //! this process dies for any reason.
 
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use nix::sys::signal::Signal;
-use quorate_torture::cluster::Process;
+use quorate_torture::cluster::{Process, wait_ready};
+use quorate_torture::http::Http;
 use tempfile::TempDir;
 
 /// How long a system may take to start. Generous, because the disk may be busy.
@@ -72,6 +72,15 @@ impl Servers {
         Ok(())
     }
 
+    /// Waits until the servers, which are Quorate nodes with these URLs, are ready.
+    pub(crate) async fn wait_nodes_ready(&self, urls: &[String]) -> Result<()> {
+        let http = Http::trusting(None)?;
+        for ((name, process), url) in self.processes.iter().zip(urls) {
+            wait_ready(&http, url, process).await.with_context(|| name.clone())?;
+        }
+        Ok(())
+    }
+
     /// Sends a signal to a server. `index` counts the servers in the order in which they were started.
     pub(crate) fn signal(&self, index: usize, signal: Signal) -> Result<()> {
         let (name, process) = &self.processes[index];
@@ -111,14 +120,6 @@ impl Drop for Servers {
             std::thread::sleep(Duration::from_millis(5));
         }
     }
-}
-
-/// Returns `count` loopback ports that are free now. If another process takes one first, the server that needs it exits
-/// with an error.
-pub(crate) fn free_ports(count: usize) -> Result<Vec<u16>> {
-    let bind = |_| TcpListener::bind("127.0.0.1:0");
-    let held = (0..count).map(bind).collect::<Result<Vec<_>, _>>()?;
-    held.iter().map(|listener| Ok(listener.local_addr()?.port())).collect()
 }
 
 /// Returns `named` if it is given, or else looks for the program `name` on the PATH.
@@ -176,12 +177,6 @@ fn version_in(said: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn ports_are_distinct() {
-        let ports = free_ports(6).expect("ports are free");
-        assert_eq!(ports.iter().collect::<std::collections::BTreeSet<_>>().len(), 6);
-    }
 
     #[test]
     fn a_missing_program_gives_an_installation_hint() {

@@ -24,12 +24,24 @@ const ISOLATED_BLOCK: u32 = 254;
 /// The number of blocks to try before giving up. A block is busy only if another run on this machine uses it.
 const TRIES: u32 = 64;
 
-/// Returns loopback addresses that no cluster uses, for a test that starts its processes itself.
-pub fn unused_addresses<const N: usize>() -> Result<[IpAddr; N]> {
+/// The two addresses on which a node listens.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct NodeAddresses {
+    pub client: SocketAddr,
+    pub peer: SocketAddr,
+}
+
+impl NodeAddresses {
+    /// Returns the client URL without TLS.
+    pub fn url(&self) -> String {
+        format!("http://{}", self.client)
+    }
+}
+
+/// Returns loopback addresses that nobody uses, for servers outside a [`Cluster`](super::Cluster).
+pub fn unused_addresses<const N: usize>() -> Result<[NodeAddresses; N]> {
     let block = Block::allocate(N as u64)?;
-    Ok(std::array::from_fn(|index| {
-        Ipv4Addr::from(block.first + 1 + index as u32).into()
-    }))
+    Ok(std::array::from_fn(|index| block.node(index as u64 + 1)))
 }
 
 /// The addresses of one cluster.
@@ -74,6 +86,13 @@ impl Block {
             }
         }
         bail!("no free loopback addresses in {TRIES} blocks: does this machine route 127.0.0.0/8 to loopback?")
+    }
+
+    pub(super) fn node(&self, id: u64) -> NodeAddresses {
+        NodeAddresses {
+            client: self.client(id),
+            peer: self.peer(id),
+        }
     }
 
     pub(super) fn client(&self, id: u64) -> SocketAddr {

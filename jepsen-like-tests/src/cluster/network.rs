@@ -6,6 +6,10 @@
 //! connection: bytes are held back, as TCP holds them behind a dropped packet, and a new connection gets no response. A
 //! reset closes the open connections at both ends.
 
+pub(super) mod diallers;
+pub(super) mod flow;
+pub(super) mod names;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, RwLock};
@@ -15,9 +19,9 @@ use anyhow::{Context, Result};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
+use self::diallers::Diallers;
+use self::flow::{Flow, Impairment, proxy_connection};
 use super::addresses::Block;
-use super::diallers::Diallers;
-use super::flow::{Flow, Impairment, proxy_connection};
 use super::namespaces::{self, Namespaces};
 use crate::wait::eventually;
 
@@ -356,21 +360,14 @@ mod tests {
     /// registered as node 1.
     async fn link(network_of: &TcpListener) -> (Network, TcpStream, TcpStream) {
         let exit = network_of.local_addr().expect("it listens");
-        // Keep both listeners open until both ports are known, or the same port could be assigned twice.
-        let free = [0, 1].map(|_| std::net::TcpListener::bind("127.0.0.1:0").expect("a port is free"));
-        let [one, two] = free.each_ref().map(|free| free.local_addr().expect("it listens"));
-        drop(free);
+        let [one, two] = crate::cluster::unused_addresses()
+            .expect("a block is free")
+            .map(|node| node.peer);
         let diallers = Diallers::default();
         diallers.register(1, std::process::id());
         let network = Network::new(diallers);
-        network
-            .add(1, 1, one, one)
-            .await
-            .expect("the port was free a moment ago");
-        network
-            .add(2, 2, two, exit)
-            .await
-            .expect("the port was free a moment ago");
+        network.add(1, 1, one, one).await.expect("the address is unused");
+        network.add(2, 2, two, exit).await.expect("the address is unused");
         let near = TcpStream::connect(two).await.expect("the proxy listens");
         let (far, _) = network_of.accept().await.expect("the proxy connects");
         (network, near, far)

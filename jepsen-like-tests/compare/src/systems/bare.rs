@@ -5,6 +5,7 @@ use std::sync::Arc;
 use anyhow::Result;
 use async_trait::async_trait;
 use quorate_bench::quorate::Fixture;
+use quorate_torture::cluster::unused_addresses;
 use quorate_torture::wait::Deadline;
 use tokio::net::TcpStream;
 
@@ -12,7 +13,7 @@ use super::quorate::{client, http, over_http, stage_spec};
 use super::{Program, RunSettings, System};
 use crate::bare::RecordedResponses;
 use crate::figures::Sample;
-use crate::servers::{READY_WITHIN, Servers, free_ports};
+use crate::servers::{READY_WITHIN, Servers};
 use crate::workload::Workload;
 
 pub(crate) struct Bare {
@@ -27,7 +28,7 @@ impl Bare {
         let mut servers = program.servers("bare")?;
         let file = servers.path("answers.json");
         answers.save(&file)?;
-        let address = format!("127.0.0.1:{}", free_ports(1)?[0]);
+        let [address] = unused_addresses()?.map(|addresses| addresses.client);
         let args = [
             "bare".to_owned(),
             format!("--listen={address}"),

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use futures::future::try_join_all;
 use quorate_bench::quorate::{Texts, scatter};
 use quorate_bench::{Call, Done, Fault, Target, VerifyError};
+use quorate_torture::cluster::unused_addresses;
 use quorate_torture::wait::Deadline;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
@@ -18,7 +19,7 @@ use super::measure::{CATCH_UP_WITHIN, measure};
 use super::silent_leader::{REQUEST_TIMEOUT, pause_leader};
 use super::{Program, RunSettings, System};
 use crate::figures::{Outages, Sample};
-use crate::servers::{READY_WITHIN, Servers, free_ports};
+use crate::servers::{READY_WITHIN, Servers};
 use crate::workload::{PAGE, SOCKETS, VALUE_BYTES, Workload};
 
 /// The number of values stored under each prefix for the read workloads. It matches Quorate's messages per room.
@@ -38,10 +39,10 @@ pub(crate) struct Etcd {
 impl Etcd {
     pub(crate) async fn start(program: &Program, rooms: usize) -> Result<Self> {
         let mut servers = program.servers("etcd")?;
-        let ports = free_ports(6)?;
+        let addresses = unused_addresses::<3>()?;
         let ids = [0_usize, 1, 2];
-        let client = |id: usize| format!("http://127.0.0.1:{}", ports[id]);
-        let peer = |id: usize| format!("http://127.0.0.1:{}", ports[id + 3]);
+        let client = |id: usize| addresses[id].url();
+        let peer = |id: usize| format!("http://{}", addresses[id].peer);
         let cluster = ids.map(|id| format!("etcd-{id}={}", peer(id)));
         for id in ids {
             let name = format!("etcd-{id}");

@@ -13,13 +13,14 @@ use bytes::Bytes;
 use futures::future::try_join_all;
 use quorate_bench::quorate::{Texts, scatter};
 use quorate_bench::{Call, Done, Fault, Target, VerifyError};
+use quorate_torture::cluster::{NodeAddresses, unused_addresses};
 use quorate_torture::wait::Deadline;
 
 use super::measure::{CATCH_UP_WITHIN, measure};
 use super::silent_leader::{REQUEST_TIMEOUT, pause_leader};
 use super::{Program, RunSettings, System};
 use crate::figures::{Outages, Sample};
-use crate::servers::{READY_WITHIN, Servers, free_ports};
+use crate::servers::{READY_WITHIN, Servers};
 use crate::workload::{SOCKETS, VALUE_BYTES, Workload};
 
 const STREAM: &str = "compare";
@@ -75,20 +76,17 @@ impl Nats {
 
     async fn start_once(program: &Program, sync: SyncMode) -> Result<Self> {
         let mut servers = program.servers("nats")?;
-        let ports = free_ports(6)?;
-        let routes: Vec<String> = ports[3..]
-            .iter()
-            .map(|port| format!("nats://127.0.0.1:{port}"))
-            .collect();
-        for (id, (client, route)) in ports[..3].iter().zip(&ports[3..]).enumerate() {
+        let nodes = unused_addresses::<3>()?;
+        let routes = nodes.map(|node| format!("nats://{}", node.peer));
+        for (id, node) in nodes.into_iter().enumerate() {
             let name = format!("nats-{id}");
             let file = servers.path(&format!("{name}.conf"));
             let store = servers.path(&name);
-            std::fs::write(&file, config(&name, *client, *route, &routes, &store, sync)?)?;
+            std::fs::write(&file, config(&name, node, &routes, &store, sync)?)?;
             let args = vec!["--config".to_owned(), file.display().to_string()];
             servers.start(&name, program.binary(), args)?;
         }
-        let addresses: Vec<String> = ports[..3].iter().map(|port| format!("127.0.0.1:{port}")).collect();
+        let addresses: Vec<String> = nodes.iter().map(|node| node.client.to_string()).collect();
         let leader = make_stream(&servers, &addresses).await?;
         Ok(Self {
             servers,
@@ -192,10 +190,10 @@ fn fault(error: &PublishError) -> Fault {
 }
 
 /// Returns a server's configuration file. All other settings keep their defaults.
-fn config(name: &str, client: u16, route: u16, routes: &[String], store: &Path, sync: SyncMode) -> Result<String> {
+fn config(name: &str, node: NodeAddresses, routes: &[String], store: &Path, sync: SyncMode) -> Result<String> {
     let mut text = String::new();
     writeln!(text, "server_name: {name}")?;
-    writeln!(text, "listen: \"127.0.0.1:{client}\"")?;
+    writeln!(text, "listen: \"{}\"", node.client)?;
     let sync = match sync {
         SyncMode::Default => "",
         SyncMode::Always => ", sync_interval: always",
@@ -207,7 +205,7 @@ fn config(name: &str, client: u16, route: u16, routes: &[String], store: &Path, 
     )?;
     writeln!(text, "cluster {{")?;
     writeln!(text, "  name: {STREAM}")?;
-    writeln!(text, "  listen: \"127.0.0.1:{route}\"")?;
+    writeln!(text, "  listen: \"{}\"", node.peer)?;
     writeln!(text, "  routes: {routes:?}")?;
     writeln!(text, "}}")?;
     Ok(text)
@@ -272,7 +270,9 @@ mod tests {
     #[test]
     fn the_configuration_names_what_differs_and_nothing_else() {
         let routes = ["nats://127.0.0.1:3".to_owned(), "nats://127.0.0.1:4".to_owned()];
-        let of = |sync| config("nats-0", 1, 3, &routes, Path::new("/var/tmp/a b"), sync).expect("writing succeeds");
+        let [client, peer] = [1, 3].map(|port| ([127, 0, 0, 1], port).into());
+        let node = NodeAddresses { client, peer };
+        let of = |sync| config("nats-0", node, &routes, Path::new("/var/tmp/a b"), sync).expect("writing succeeds");
         let expected = "server_name: nats-0\nlisten: \"127.0.0.1:1\"\njetstream { store_dir: \"/var/tmp/a b\" }\ncluster {\n  \
                         name: compare\n  listen: \"127.0.0.1:3\"\n  routes: [\"nats://127.0.0.1:3\", \"nats://127.0.0.1:4\"]\n}\n";
         assert_eq!(of(SyncMode::Default), expected);

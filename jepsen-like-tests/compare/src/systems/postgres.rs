@@ -4,6 +4,7 @@
 use std::fmt::Write as _;
 use std::fs::{File, OpenOptions, Permissions};
 use std::io::{Read, Write as _};
+use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use nix::sys::signal::Signal;
 use nix::unistd::{User, geteuid};
 use quorate_bench::quorate::{Texts, scatter};
 use quorate_bench::{Call, Done, Fault, Target, VerifyError};
+use quorate_torture::cluster::unused_addresses;
 use quorate_torture::wait::Deadline;
 use tokio_postgres::{Client, Config, Error, NoTls, Row, Statement};
 
@@ -22,7 +24,7 @@ use super::measure::{CATCH_UP_WITHIN, measure};
 use super::quorate::{MEMBERS, MESSAGES};
 use super::{Program, RunSettings, System};
 use crate::figures::Sample;
-use crate::servers::{READY_WITHIN, Servers, find, free_ports};
+use crate::servers::{READY_WITHIN, Servers, find};
 use crate::workload::{PAGE, SOCKETS, VALUE_BYTES, Workload};
 
 /// One in this many responses is compared with the inserted rows, as for the other systems.
@@ -56,12 +58,12 @@ impl Postgres {
         let starter = Starter::new(&servers.path(""))?;
         let password = password()?;
         let names = [0, 1, 2].map(|id| format!("postgres-{id}"));
-        let ports = free_ports(names.len())?;
+        let addresses = unused_addresses::<3>()?.map(|node| node.client);
         make_data(&mut servers, &starter, program.binary(), &password, &names).await?;
         for (id, name) in names.iter().enumerate() {
             let data = servers.path(name);
             let mut file = OpenOptions::new().append(true).open(data.join("postgresql.conf"))?;
-            file.write_all(settings(id, &ports, &password)?.as_bytes())?;
+            file.write_all(settings(id, &addresses, &password)?.as_bytes())?;
             if id > 0 {
                 File::create(data.join("standby.signal"))?;
             }
@@ -69,7 +71,10 @@ impl Postgres {
             servers.start(name, &binary, args)?;
         }
         let mut config = Config::new();
-        config.host("127.0.0.1").port(ports[0]).dbname("postgres");
+        config
+            .host(addresses[0].ip().to_string())
+            .port(addresses[0].port())
+            .dbname("postgres");
         config.user(USER).password(password);
         make_table(&servers, &config).await?;
         // Limit the number of connections, because PostgreSQL is slower with one for each of 256 clients.
@@ -399,10 +404,10 @@ async fn make_data(
 }
 
 /// Returns the settings to append to initdb's defaults. Server 0 is the primary.
-fn settings(id: usize, ports: &[u16], password: &str) -> Result<String> {
+fn settings(id: usize, addresses: &[SocketAddr], password: &str) -> Result<String> {
     let mut text = String::new();
-    writeln!(text, "listen_addresses = '127.0.0.1'")?;
-    writeln!(text, "port = {}", ports[id])?;
+    writeln!(text, "listen_addresses = '{}'", addresses[id].ip())?;
+    writeln!(text, "port = {}", addresses[id].port())?;
     writeln!(text, "unix_socket_directories = ''")?;
     match id {
         0 => {
@@ -411,8 +416,9 @@ fn settings(id: usize, ports: &[u16], password: &str) -> Result<String> {
         }
         id => writeln!(
             text,
-            "primary_conninfo = 'host=127.0.0.1 port={} user={USER} password={password} application_name=standby_{id}'",
-            ports[0]
+            "primary_conninfo = 'host={} port={} user={USER} password={password} application_name=standby_{id}'",
+            addresses[0].ip(),
+            addresses[0].port()
         )?,
     }
     Ok(text)
@@ -446,7 +452,8 @@ mod tests {
 
     #[test]
     fn a_commit_waits_for_any_one_of_two_standbys() {
-        let of = |id| settings(id, &[5, 6, 7], "secret").expect("writing succeeds");
+        let addresses = [5, 6, 7].map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
+        let of = |id| settings(id, &addresses, "secret").expect("writing succeeds");
         let primary = "listen_addresses = '127.0.0.1'\nport = 5\nunix_socket_directories = ''\nsynchronous_commit = on\n\
                        synchronous_standby_names = 'ANY 1 (standby_1, standby_2)'\n";
         assert_eq!(of(0), primary);

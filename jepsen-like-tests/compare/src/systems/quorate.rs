@@ -13,6 +13,7 @@ use quorate_bench::quorate::{
 use quorate_bench::{Call, Done, Fault, Target, VerifyError};
 use quorate_client::wire::NewMessage;
 use quorate_client::{Client, Level, Options};
+use quorate_torture::cluster::{Serve, initial_member, unused_addresses};
 use quorate_torture::wait::Deadline;
 
 use super::measure::{CATCH_UP_WITHIN, measure};
@@ -20,7 +21,7 @@ use super::quorate_feeds::Feeds;
 use super::silent_leader::pause_leader;
 use super::{Program, RunSettings, System};
 use crate::figures::{Outages, Sample};
-use crate::servers::{READY_WITHIN, Servers, free_ports};
+use crate::servers::{READY_WITHIN, Servers};
 use crate::workload::{BATCH, PAGE, SOCKETS, VALUE_BYTES, Workload};
 
 /// The number of users. They are members of every room, and send the messages.
@@ -55,29 +56,20 @@ pub(crate) struct Quorate {
 impl Quorate {
     pub(crate) async fn start(program: &Program, rooms: usize, feed_rooms: usize, search: Search) -> Result<Self> {
         let mut servers = program.servers("quorate")?;
-        let ports = free_ports(6)?;
-        let ids = [1_usize, 2, 3];
-        let client_addr = |id: usize| format!("127.0.0.1:{}", ports[id - 1]);
-        let peer_addr = |id: usize| format!("127.0.0.1:{}", ports[id + 2]);
-        let cluster = ids.map(|id| format!("{id}={}=http://{}", peer_addr(id), client_addr(id)));
-        for id in ids {
+        let nodes = unused_addresses::<3>()?;
+        let members: Vec<_> = (1..)
+            .zip(nodes)
+            .map(|(id, node)| initial_member(id, node.peer, &node.url()))
+            .collect();
+        for (id, node) in (1..).zip(nodes) {
             let name = format!("node-{id}");
-            let args = [
-                ("--id", id.to_string()),
-                ("--data-dir", servers.path(&name).display().to_string()),
-                ("--client-addr", client_addr(id)),
-                ("--peer-addr", peer_addr(id)),
-                ("--initial-cluster", cluster.join(",")),
-            ];
-            let search = (search == Search::Off).then(|| ("--search", "off".to_owned()));
-            let args = args
-                .into_iter()
-                .chain(search)
-                .flat_map(|(flag, value)| [flag.to_owned(), value]);
-            let args = ["serve".to_owned()].into_iter().chain(args).collect();
-            servers.start(&name, program.binary(), args)?;
+            let mut serve = Serve::new(id, &servers.path(&name), node).initial_cluster(&members);
+            if search == Search::Off {
+                serve = serve.flag("--search", "off");
+            }
+            servers.start(&name, program.binary(), serve.into_args())?;
         }
-        let urls = ids.map(|id| format!("http://{}", client_addr(id)));
+        let urls = nodes.map(|node| node.url());
         let leader = wait_ready(&servers, &urls).await?;
         let stage = Fixture::build(&client(&urls)?, stage_spec(rooms), |_| ()).await?;
         Feeds::create_reader(&stage, feed_rooms).await?;
@@ -267,37 +259,26 @@ pub(super) fn stage_spec(rooms: usize) -> FixtureSpec {
     }
 }
 
-/// Waits until every node is ready and exactly one says that it leads, and returns that node's index.
+/// Waits until all nodes are ready and exactly one is the leader. Returns the leader's index in `urls`.
 async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<usize> {
-    let deadline = Deadline::new("all nodes of Quorate are ready", READY_WITHIN);
+    servers.wait_nodes_ready(urls).await?;
+    let deadline = Deadline::new("Quorate has one leader", READY_WITHIN);
     let probe = reqwest::Client::builder()
         .no_proxy()
         .timeout(Duration::from_secs(1))
         .build()?;
-    'again: loop {
+    loop {
         servers.check()?;
         let mut leaders = Vec::new();
         for (index, url) in urls.iter().enumerate() {
-            for (path, must) in [("readyz", true), ("leader", false)] {
-                let answer = probe.get(format!("{url}/{path}")).send().await;
-                let good = answer.as_ref().is_ok_and(|answer| answer.status().is_success());
-                match (must, good) {
-                    (true, false) => {
-                        deadline.wait_or_fail(format!("{url}/{path}: {answer:?}")).await?;
-                        continue 'again;
-                    }
-                    (false, true) => leaders.push(index),
-                    _ => {}
-                }
+            let answer = probe.get(format!("{url}/leader")).send().await;
+            if answer.is_ok_and(|answer| answer.status().is_success()) {
+                leaders.push(index);
             }
         }
         match leaders[..] {
             [leader] => return Ok(leader),
-            _ => {
-                deadline
-                    .wait_or_fail(format!("there are {} leaders", leaders.len()))
-                    .await?
-            }
+            _ => deadline.wait_or_fail(format!("the leaders are {leaders:?}")).await?,
         }
     }
 }

@@ -5,8 +5,10 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use quorate_torture::chat::messages;
-use quorate_torture::cli::{Output, finish, run};
-use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT, NewNode, node_of};
+use quorate_torture::cli::{Output, command, finish, run};
+use quorate_torture::cluster::{
+    Cluster, JOIN_TIMEOUT, NewNode, Serve, built_binary, initial_member, node_of, unused_addresses,
+};
 use quorate_torture::http::{Call, Response};
 use quorate_torture::stream::Stream;
 use quorate_torture::wait::eventually;
@@ -325,25 +327,16 @@ async fn a_node_joins_a_cluster_that_enforces_accounts() {
 /// address.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_refuses_a_public_address_without_accounts_or_a_root_token() {
-    // The cluster only provides the binary and a folder. The node under test is not part of it.
-    let auth = AuthCluster::start(&[]).await;
-    let data = auth.folder.path().join("node");
+    let folder = tempfile::tempdir().unwrap();
+    let data = folder.path().join("node");
+    let [mut addresses] = unused_addresses().unwrap();
+    let members = [initial_member(1, addresses.peer, &addresses.url())];
+    addresses.client = "0.0.0.0:0".parse().unwrap();
     let serve = |more: &[&str]| {
-        let (addr, v) = ("0.0.0.0:0", "1=127.0.0.1:1=http://127.0.0.1:2");
-        let data = data.to_str().unwrap();
-        let args = [
-            "serve",
-            "--id",
-            "1",
-            "--data-dir",
-            data,
-            "--client-addr",
-            addr,
-            "--initial-cluster",
-            v,
-        ];
-        let more = [&args, ["--peer-addr", "127.0.0.1:0"].as_slice(), more].concat();
-        run(auth.cluster.bare_cli(&more), COMMAND_TIMEOUT)
+        let serve = Serve::new(1, &data, addresses).initial_cluster(&members);
+        let mut node = command(&built_binary().unwrap(), &[]);
+        node.args(serve.args(more).into_args());
+        run(node, COMMAND_TIMEOUT)
     };
     let open = serve(&[]).await.unwrap();
     assert_eq!(open.code, Some(2), "{open:?}");

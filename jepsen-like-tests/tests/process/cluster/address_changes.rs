@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use quorate_torture::chat::messages;
-use quorate_torture::cluster::{Cluster, Process, built_binary};
+use quorate_torture::cluster::{Cluster, NodeAddresses, Process, Serve, initial_member};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
 use serde_json::{Value, json};
@@ -39,30 +39,17 @@ async fn nodes_that_swapped_addresses_are_found_again() {
     let now = BTreeMap::from([(1, &before[&1]), (2, &before[&3]), (3, &before[&2])]);
     let listed: Vec<String> = now
         .iter()
-        .map(|(id, (url, peer))| format!("{id}={peer}={url}"))
+        .map(|(id, (url, peer))| initial_member(*id, peer, url))
         .collect();
     let started: Vec<Process> = now
         .iter()
         .map(|(id, (url, peer))| {
-            let data = cluster.node(*id).data().display().to_string();
-            let client = url.trim_start_matches("http://");
-            let args = [
-                "serve",
-                "--id",
-                &id.to_string(),
-                "--data-dir",
-                &data,
-                "--client-addr",
-                client,
-                "--peer-addr",
-                peer,
-                "--initial-cluster",
-                &listed.join(","),
-            ];
-            let log = cluster.folder().join(format!("moved-{id}.log"));
-            let process = Process::new(built_binary().unwrap(), args.map(str::to_owned).to_vec(), log);
-            process.start().unwrap();
-            process
+            let addresses = NodeAddresses {
+                client: url.trim_start_matches("http://").parse().unwrap(),
+                peer: peer.parse().unwrap(),
+            };
+            let serve = Serve::new(*id, cluster.node(*id).data(), addresses).initial_cluster(&listed);
+            serve.start(cluster.folder().join(format!("moved-{id}.log"))).unwrap()
         })
         .collect();
     for url in &urls {

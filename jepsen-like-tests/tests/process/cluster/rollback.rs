@@ -1,11 +1,10 @@
 //! Nodes whose data was rolled back: a directory restored from an older copy, and a clone of a running node.
 
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use quorate_torture::chat::{fill, messages, whole_room};
 use quorate_torture::cli;
-use quorate_torture::cluster::{Cluster, NewNode, Process, built_binary, node_of};
+use quorate_torture::cluster::{Cluster, NewNode, Process, Serve, initial_member, node_of, unused_addresses};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
 use serde_json::json;
@@ -185,7 +184,7 @@ async fn a_node_with_writes_that_the_cluster_lost_stops_and_keeps_them() {
     let recovered = cli::run(recover, WAIT_LIMIT).await.unwrap();
     assert_eq!(recovered.code, Some(0), "{}", recovered.stderr);
     assert!(recovered.stderr.contains("leave the other nodes alone"));
-    let (_alone, url) = start_elsewhere(cluster, *leader, &new, "");
+    let (_alone, url) = start_elsewhere(cluster, *leader, &new, Vec::new());
     let room = eventually("the recovered node answers", WAIT_LIMIT, async || {
         let answer = cluster.http().send(&url, Call::get("/v1/rooms/hall")).await?;
         answer.expect_status(200)?.json()
@@ -209,9 +208,9 @@ async fn a_clone_does_not_take_the_place_of_a_node_that_answers() {
     let listed = cluster.others(original).into_iter().map(|id| {
         let node = node_of(&members, id).unwrap();
         let text = |field: &str| node[field].as_str().unwrap();
-        format!(",{id}={}={}", text("peer_addr"), text("client_url"))
+        initial_member(id, text("peer_addr"), text("client_url"))
     });
-    let (clone, _) = start_elsewhere(&cluster, original, &copy, &listed.collect::<String>());
+    let (clone, _) = start_elsewhere(&cluster, original, &copy, listed.collect());
     // The clone is refused at once if the cluster has written anything since the copy.
     eventually("the clone is turned down", WAIT_LIMIT, async || {
         let log = clone.log_since(0);
@@ -283,17 +282,14 @@ mod long {
     }
 }
 
-/// Starts node `id` with this directory on free ports, and returns its process and URL. `others` is the rest of its
-/// `--initial-cluster`.
-fn start_elsewhere(cluster: &Cluster, id: u64, data: &Path, others: &str) -> (Process, String) {
-    // The ports stay free after these listeners are dropped, because no other test uses this cluster's IP addresses.
-    let listeners = [(); 2].map(|()| TcpListener::bind((cluster.node(id).address().ip(), 0)).unwrap());
-    let [client, peer] = listeners.map(|listener| listener.local_addr().unwrap());
-    let args = format!(
-        "serve --id {id} --client-addr {client} --peer-addr {peer} --initial-cluster {id}={peer}=http://{client}{others} --data-dir"
-    );
-    let args = args.split(' ').chain(data.to_str()).map(str::to_owned).collect();
-    let process = Process::new(built_binary().unwrap(), args, cluster.folder().join("elsewhere.log"));
-    process.start().unwrap();
-    (process, format!("http://{client}"))
+/// Starts node `id` with this directory at unused addresses, and returns its process and URL. `members` are the other
+/// nodes of its `--initial-cluster`.
+fn start_elsewhere(cluster: &Cluster, id: u64, data: &Path, mut members: Vec<String>) -> (Process, String) {
+    let [addresses] = unused_addresses().unwrap();
+    members.push(initial_member(id, addresses.peer, &addresses.url()));
+    let serve = Serve::new(id, data, addresses).initial_cluster(&members);
+    (
+        serve.start(cluster.folder().join("elsewhere.log")).unwrap(),
+        addresses.url(),
+    )
 }

@@ -40,10 +40,7 @@ impl Simple {
     async fn kill(cluster: &Cluster, id: u64) -> Result<()> {
         let node = cluster.node(id);
         node.process().signal(Signal::SIGKILL)?;
-        while node.process().is_running() {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-        Ok(())
+        node.process().wait_exit(crate::WAIT_LIMIT).await.map(drop)
     }
 }
 

@@ -15,7 +15,7 @@ use nix::sys::stat::Mode;
 use nix::unistd::mkfifo;
 use quorate_torture::chat::{Chat, messages};
 use quorate_torture::cli;
-use quorate_torture::cluster::{Cluster, Process, built_binary};
+use quorate_torture::cluster::{Cluster, NodeAddresses, Process, Serve, initial_member, wait_ready};
 use quorate_torture::http::{Call, Http};
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
@@ -80,42 +80,29 @@ impl Nodes {
         let (cert, key) = (file(format!("node-{of}.crt")), file(format!("node-{of}.key")));
         let listed = self.peers.iter().map(|(other, peer)| {
             // Only the node's own entry has to be correct.
-            format!("{other}={peer}={scheme}://{}", self.cluster.node(*other).address())
+            initial_member(
+                *other,
+                peer,
+                &format!("{scheme}://{}", self.cluster.node(*other).address()),
+            )
         });
-        let mut args = vec!["serve".to_owned()];
-        for (flag, value) in [
-            ("--id", id.to_string()),
-            ("--data-dir", node.data().display().to_string()),
-            ("--client-addr", node.address().to_string()),
-            ("--peer-addr", self.peers[&id].clone()),
-            ("--initial-cluster", listed.collect::<Vec<_>>().join(",")),
-            ("--tls-cert", cert.clone()),
-            ("--tls-key", key.clone()),
-            ("--peer-tls-cert", cert),
-            ("--peer-tls-key", key),
-            ("--peer-tls-ca", file("ca.crt".to_owned())),
-        ] {
-            args.extend([flag.to_owned(), value]);
-        }
-        args.extend(more.iter().map(|flag| (*flag).to_owned()));
+        let addresses = NodeAddresses {
+            client: node.address(),
+            peer: self.peers[&id].parse().unwrap(),
+        };
+        let serve = Serve::new(id, node.data(), addresses)
+            .initial_cluster(&listed.collect::<Vec<_>>())
+            .args(["--tls-cert", &cert, "--tls-key", &key])
+            .args(["--peer-tls-cert", &cert, "--peer-tls-key", &key])
+            .flag("--peer-tls-ca", file("ca.crt".to_owned()))
+            .args(more);
         let log = self.cluster.folder().join(format!("tls-{id}.log"));
-        let process = Process::new(built_binary().unwrap(), args, log);
-        process.start().unwrap();
-        self.started.insert(id, process);
+        self.started.insert(id, serve.start(log).unwrap());
     }
 
     async fn wait_ready(&self, http: &Http, id: u64, scheme: &str) {
         let url = format!("{scheme}://{}", self.cluster.node(id).address());
-        let ready = eventually("the node is ready", WAIT_LIMIT, async || {
-            let answer = http.send(&url, Call::get("/readyz")).await;
-            match answer.map_err(|error| error.to_string())? {
-                answer if answer.status == 200 => Ok(()),
-                answer => Err(answer.to_string()),
-            }
-        });
-        if let Err(error) = ready.await {
-            panic!("node {id}: {error:#}; its log: {}", self.started[&id].log_tail(4 << 10));
-        }
+        wait_ready(http, &url, &self.started[&id]).await.unwrap();
     }
 }
 

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use futures::future::join_all;
@@ -11,7 +11,7 @@ use quorate_torture::chat::messages;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, Response};
 use quorate_torture::is_long_run;
-use quorate_torture::wait::eventually;
+use quorate_torture::wait::{Deadline, eventually};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -286,7 +286,7 @@ impl Client {
 
 /// Retries one copy at each node in turn until its outcome is known. Returns the response and the number of retries.
 async fn settle(cluster: &Cluster, call: Call, first: u64) -> Result<(Response, u64)> {
-    let until = Instant::now() + COPY_WITHIN;
+    let deadline = Deadline::new("the outcome is known", COPY_WITHIN);
     let mut unknown = 0;
     loop {
         let node = 1 + (first + unknown) % 5;
@@ -295,9 +295,8 @@ async fn settle(cluster: &Cluster, call: Call, first: u64) -> Result<(Response, 
             Ok(answer) => answer.to_string(),
             Err(error) => error.to_string(),
         };
-        ensure!(Instant::now() < until, "no outcome after {COPY_WITHIN:?}: {reason}");
         unknown += 1;
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        deadline.wait_or_fail(reason).await?;
     }
 }
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use nix::sys::signal::Signal;
 use quorate_torture::cli::{self, Output};
-use quorate_torture::cluster::{Process, built_binary, unused_addresses};
+use quorate_torture::cluster::{Process, Serve, built_binary, unused_addresses};
 use quorate_torture::wait::eventually;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -19,13 +19,11 @@ pub(super) struct Machine {
 }
 
 pub(super) fn machines<const N: usize>() -> [Machine; N] {
-    unused_addresses().unwrap().map(|ip| {
+    unused_addresses().unwrap().map(|addresses| {
         let folder = tempfile::tempdir().unwrap();
-        let args = vec![
-            "serve".to_owned(),
-            format!("--config={}/node/quorate.toml", folder.path().display()),
-        ];
-        let node = Process::new(built_binary().unwrap(), args, folder.path().join("log"));
+        let serve = Serve::from_config(&folder.path().join("node/quorate.toml"));
+        let node = serve.process(folder.path().join("log")).unwrap();
+        let ip = addresses.client.ip();
         Machine { node, ip, folder }
     })
 }

@@ -14,18 +14,18 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The processes of the nodes that have been started.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Diallers {
+pub(crate) struct Diallers {
     /// Process ids by node id. The mutex is held only briefly.
     pids: Arc<Mutex<BTreeMap<u64, u32>>>,
 }
 
 impl Diallers {
-    pub(super) fn register(&self, id: u64, pid: u32) {
+    pub(crate) fn register(&self, id: u64, pid: u32) {
         self.pids.lock().expect("no holder of this lock panics").insert(id, pid);
     }
 
     /// Returns the node that opened an accepted connection. `far` is its remote address and `near` its local address.
-    pub(super) async fn node_of_connection(&self, far: SocketAddr, near: SocketAddr) -> Result<u64> {
+    pub(crate) async fn node_of_connection(&self, far: SocketAddr, near: SocketAddr) -> Result<u64> {
         let diallers = self.clone();
         let found = tokio::task::spawn_blocking(move || {
             let end = Instant::now() + LOOKUP_TIMEOUT;

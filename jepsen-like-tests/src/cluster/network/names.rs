@@ -16,14 +16,14 @@ pub enum NameServerState {
 }
 
 #[derive(Debug)]
-pub(super) struct FakeNameServer {
-    pub(super) library: PathBuf,
+pub(crate) struct FakeNameServer {
+    pub(crate) library: PathBuf,
     setting: PathBuf,
 }
 
 impl FakeNameServer {
     /// Compiles the library into `folder`.
-    pub(super) fn install(folder: &Path) -> Result<Self> {
+    pub(crate) fn install(folder: &Path) -> Result<Self> {
         let (source, library) = (folder.join("names.c"), folder.join("names.so"));
         std::fs::write(&source, include_str!("names.c"))?;
         let mut compile = Command::new("cc");
@@ -38,16 +38,16 @@ impl FakeNameServer {
     }
 
     /// Returns the `NAME=VALUE` environment variable that points a node's library at the settings file.
-    pub(super) fn env_var(&self) -> String {
+    pub(crate) fn env_var(&self) -> String {
         format!("QUORATE_TEST_NAME_SERVER={}", self.setting.display())
     }
 
-    pub(super) fn host_name_of(address: SocketAddr) -> String {
+    pub(crate) fn host_name_of(address: SocketAddr) -> String {
         let host = address.ip().to_string().replace('.', "-");
         format!("{host}.quorate.test:{}", address.port())
     }
 
-    pub(super) fn set(&self, server: NameServerState) -> Result<()> {
+    pub(crate) fn set(&self, server: NameServerState) -> Result<()> {
         let delay = match server {
             NameServerState::After(delay) => delay.as_millis().to_string(),
             NameServerState::Down => "-1".to_owned(),
