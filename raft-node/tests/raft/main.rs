@@ -3,7 +3,6 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod bus_commands;
 mod cleanup;
 mod cluster;
 mod disks;

@@ -2,6 +2,7 @@
 
 mod archives;
 mod bench;
+mod bus;
 mod command_line;
 mod doctor;
 mod export;
