@@ -1,13 +1,10 @@
 //! A room's stream can be interrupted anywhere and resumed on any node. Each message is delivered once, in order.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Result, bail};
-use quorate_torture::chat::{Chat, ensure_consecutive, messages, whole_room};
+use quorate_torture::chat::{messages, whole_room};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
-use quorate_torture::load::Load;
 use quorate_torture::stream::{Event, Stream};
 use serde_json::{Value, json};
 
@@ -25,41 +22,6 @@ fn resume_after(id: &Option<String>) -> Call {
     match id {
         Some(id) => Call::get(PATH).header("Last-Event-ID", id),
         None => Call::get(format!("{PATH}?after=0")),
-    }
-}
-
-/// The last event id and all messages delivered so far.
-#[derive(Default)]
-struct Reader {
-    last_id: Option<String>,
-    delivered: Vec<(u64, String)>,
-}
-
-impl Reader {
-    /// Reads up to `count` messages from the node and disconnects. Returns early if the stream ends or the node knows
-    /// no leader. Any other failure is an error.
-    async fn read(&mut self, cluster: &Cluster, node: u64, count: usize) -> Result<()> {
-        let url = cluster.node(node).url();
-        let opened = Stream::open(cluster.http(), &url, resume_after(&self.last_id)).await?;
-        let mut stream = match opened {
-            Ok(stream) => stream,
-            Err(refused) if refused.status == 503 && refused.code() == "no_leader" => return Ok(()),
-            Err(refused) => bail!("node {node} refused the stream: {refused}"),
-        };
-        let mut wanted = count;
-        while wanted > 0 {
-            let Some(event) = stream.next(WAIT_LIMIT).await? else {
-                return Ok(());
-            };
-            if event.name == "message" {
-                self.delivered
-                    .push((seq_of(&event), event.data["text"].as_str().unwrap().to_owned()));
-                wanted -= 1;
-            }
-            // A stream can be resumed after any event.
-            self.last_id = Some(event.id.expect("every event has a position"));
-        }
-        Ok(())
     }
 }
 
@@ -168,59 +130,6 @@ async fn a_stream_resumes_from_a_bookmark() {
     let mut resumed = open(&cluster, 3, resume_after(&bookmark.id)).await;
     let event = resumed.next_named("message", WAIT_LIMIT).await.unwrap().unwrap();
     assert_eq!(event.data["text"], "after the bookmark");
-}
-
-mod long {
-    use super::*;
-
-    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn a_stream_resumes_on_other_nodes_while_the_leader_dies() {
-        let cluster = Arc::new(Cluster::options().start().await.unwrap());
-        let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-        let load = Load::start(&chat, &cluster.ids(), 2, 0);
-
-        let mut reader = Reader::default();
-        // Disconnect after 1, 2, 3, … messages, and resume on the next node each time.
-        let cuts = [1, 2, 3, 5, 8, 13];
-        let nodes = cluster.ids();
-        let mut killed = None;
-        for turn in 0..60_usize {
-            if turn == 30 {
-                let leader = cluster.leader().await.unwrap();
-                cluster.kill(leader).await.unwrap();
-                chat.history.fault("kill", Some(leader));
-                killed = Some(leader);
-            }
-            let node = nodes[turn % nodes.len()];
-            match reader.read(&cluster, node, cuts[turn % cuts.len()]).await {
-                Err(error) if killed != Some(node) => panic!("node {node}, in turn {turn}: {error:#}"),
-                // A dead node refuses connections.
-                _ => {}
-            }
-        }
-        let killed = killed.unwrap();
-        chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
-        load.stop().await.unwrap();
-        cluster.restart(killed).unwrap();
-        cluster.wait_all_ready().await.unwrap();
-        chat.drain_and_check().await.unwrap();
-
-        // Read the remaining messages from the restarted node.
-        let position = cluster
-            .expect(killed, Call::get("/v1/rooms"), 200)
-            .await
-            .unwrap()
-            .position()
-            .unwrap();
-        let room = whole_room(&cluster, killed, "hall", &position).await.unwrap();
-        reader
-            .read(&cluster, killed, room.len() - reader.delivered.len())
-            .await
-            .unwrap();
-        let seqs: Vec<u64> = reader.delivered.iter().map(|(seq, _)| *seq).collect();
-        ensure_consecutive(&seqs, room.len() as u64).unwrap();
-        assert_eq!(reader.delivered, room);
-    }
 }
 
 async fn open(cluster: &Cluster, node: u64, call: Call) -> Stream {

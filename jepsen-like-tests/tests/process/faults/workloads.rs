@@ -20,7 +20,7 @@ use quorate_torture::checker::streams::{self, Streams as StreamChecker};
 use quorate_torture::checker::updates::{ADD, Updates};
 use quorate_torture::checker::windows::Windows;
 use quorate_torture::checker::{Checker, Findings};
-use quorate_torture::cluster::Cluster;
+use quorate_torture::cluster::{Cluster, Options, SkewedClock};
 use quorate_torture::history::{Event, History, Kind};
 use quorate_torture::wait::eventually;
 use quorate_torture::workloads::bank::Bank;
@@ -79,7 +79,17 @@ impl Run {
 
 /// Runs the workload while leaders are killed and paused. Continues until `enough` accepts the history.
 async fn run(workload: &dyn Workload, enough: impl Fn(&[Event]) -> bool) -> Result<Run> {
-    let options = Cluster::options().receiver(workload.needs_receiver());
+    run_with(Cluster::options(), None, workload, enough).await
+}
+
+/// Like [`run`], on a cluster with these options. Before each fault, node `leader` takes over, if it is given.
+async fn run_with(
+    options: Options,
+    leader: Option<u64>,
+    workload: &dyn Workload,
+    enough: impl Fn(&[Event]) -> bool,
+) -> Result<Run> {
+    let options = options.receiver(workload.needs_receiver());
     let cluster = Arc::new(options.accounts(workload.needs_accounts()).start().await?);
     let history = Arc::new(History::to_file(&cluster.folder().join("history.jsonl"))?);
     let stage = RunContext::new(cluster.clone(), history.clone(), 1);
@@ -89,6 +99,10 @@ async fn run(workload: &dyn Workload, enough: impl Fn(&[Event]) -> bool) -> Resu
     let faults = Box::pin(async {
         for fault in 0..faults {
             wait_for_completions(&history, 50).await?;
+            if let Some(leader) = leader {
+                cluster.transfer(leader, Some(leader)).await?;
+                wait_for_completions(&history, 50).await?;
+            }
             let leader = cluster.leader().await?;
             let is_kill = fault % 2 == 0;
             if is_kill {
@@ -288,6 +302,22 @@ mod long {
             let (first, last) = first_and_last(events, ADD);
             events[last].value = events[first].value.clone();
         });
+    }
+
+    /// A lock must not expire early when a node whose clock is ahead becomes the leader, or stops being the leader.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn locks_last_their_ttl_under_a_leader_whose_clock_is_an_hour_ahead() {
+        let Some(clock) = SkewedClock::off_by("+3600") else {
+            return println!("SKIPPED locks::wrong_clock: libfaketime is not installed (Debian: faketime)");
+        };
+        let options = Cluster::options().nodes(5).skewed_clock(2, clock);
+        let enough = |events: &[Event]| [ACQUIRE, RENEW, ADD].iter().all(|f| count(events, f) >= 20);
+        let run = run_with(options, Some(2), &Locks, enough).await.unwrap();
+        run.assert_no_violations();
+        let locks = run.judgement("locks");
+        for (what, least) in [("grants", 20), ("renewals", 10), ("guarded writes", 20)] {
+            assert!(locks.counts[what] >= least, "{what}: {locks:?}");
+        }
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
