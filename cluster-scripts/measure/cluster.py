@@ -9,32 +9,18 @@ import http.client
 import json
 import os
 import secrets
-import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Sequence
-from contextlib import ExitStack, closing
+from collections.abc import Sequence
+from contextlib import closing
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
-HOST = "127.0.0.1"
-
-
-def free_ports(count: int) -> list[int]:
-    with ExitStack() as stack:
-        return [stack.enter_context(socket.create_server((HOST, 0))).getsockname()[1] for _ in range(count)]
-
-
-def wait_until(what: str, condition: Callable[[], object], seconds: float = 60) -> None:
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"waited {seconds} s for {what}")
-        time.sleep(0.05)
+import local_nodes
+from local_nodes import HOST, program
 
 
 def percentile(values: Sequence[float], percent: float) -> float:
@@ -73,46 +59,10 @@ class Client:
         self.connection.close()
 
 
-class Node:
-    """Before it starts, you can change `flags`, and point `advertised_peer_port` at a proxy for `peer_port`."""
-
-    def __init__(self, cluster: "Cluster", number: int, port: int, peer_port: int, flags: Sequence[str]) -> None:
-        self.cluster, self.id, self.port, self.flags = cluster, number, port, list(flags)
-        self.peer_port = self.advertised_peer_port = peer_port
-        self.url = f"http://{HOST}:{port}"
-        self.data_dir, self.log = cluster.dir / f"node-{number}", cluster.dir / f"node-{number}.log"
-        self.process: subprocess.Popen[bytes] | None = None
-
-    def start(self) -> None:
-        voters = ",".join(f"{it.id}={HOST}:{it.advertised_peer_port}={it.url}" for it in self.cluster.nodes)
-        command = [self.cluster.binary, "serve", "--id", str(self.id), "--data-dir", str(self.data_dir)]
-        command += ["--client-addr", f"{HOST}:{self.port}", "--peer-addr", f"{HOST}:{self.peer_port}"]
-        token = self.cluster.root_token
-        env = os.environ | ({"QUORATE_AUTH": "on", "QUORATE_ROOT_TOKEN": token} if token else {})
-        with self.log.open("ab") as log:
-            self.process = subprocess.Popen([*command, "--initial-cluster", voters, *self.flags], env=env, stderr=log)
-
-    def stop(self, how: signal.Signals = signal.SIGKILL) -> None:
-        if self.process:
-            self.process.send_signal(how)
-            self.process.wait()
-            self.process = None
-
+class Node(local_nodes.Node):
     def client(self, token: str | None = None) -> Client:
         """Without a token, the caller is root."""
-        return Client(self.port, token or self.cluster.root_token)
-
-    def answers(self, path: str) -> bool:
-        if self.process and self.process.poll() is not None:
-            raise RuntimeError(f"node {self.id} has ended: {self.log.read_text()[-2000:]}")
-        try:
-            with closing(self.client()) as client:
-                return client.request("GET", path)[0] == 200
-        except OSError:
-            return False
-
-    def wait_ready(self) -> None:
-        wait_until(f"node {self.id}", lambda: self.answers("/readyz"))
+        return Client(self.port, token or (self.env or {}).get("QUORATE_ROOT_TOKEN"))
 
     def cpu_seconds(self) -> float:
         assert self.process
@@ -126,8 +76,8 @@ class Node:
         return {name: float(value) for name, _, value in (it.rpartition(" ") for it in lines if it and it[0] != "#")}
 
 
-class Cluster:
-    """`with` starts the nodes and ends them. Their data is below $TMPDIR or /var/tmp, unless `keep_in` names a folder.
+class Cluster(local_nodes.Cluster[Node]):
+    """The nodes' data is below $TMPDIR or /var/tmp, unless `keep_in` names a folder.
 
     With `port`, node i listens on port + i and port + 100 + i. Kept data needs the same ports again.
     """
@@ -140,36 +90,21 @@ class Cluster:
         accounts: bool = False,
         port: int | None = None,
         keep_in: Path | None = None,
-        binary: str | None = None,
     ) -> None:
-        self.binary = binary or os.environ.get("QUORATE_BIN") or sys.exit("set QUORATE_BIN to the program to measure")
         self.root_token = secrets.token_hex(24) if accounts else None
-        self.is_kept = keep_in is not None
-        self.dir = keep_in or Path(tempfile.mkdtemp(prefix="measure-", dir=os.environ.get("TMPDIR", "/var/tmp")))
-        self.dir.mkdir(parents=True, exist_ok=True)
-        ports = [port + step + i + 1 for step in (0, 100) for i in range(nodes)] if port else free_ports(2 * nodes)
-        self.nodes = [Node(self, i + 1, ports[i], ports[nodes + i], flags) for i in range(nodes)]
+        env = os.environ | ({"QUORATE_AUTH": "on", "QUORATE_ROOT_TOKEN": self.root_token} if self.root_token else {})
+        self.temporary = tempfile.TemporaryDirectory(prefix="measure-", dir=os.environ.get("TMPDIR", "/var/tmp"))
+        self.dir = keep_in or Path(self.temporary.name)
+        ports = {id: (port + id, port + 100 + id) if port else () for id in range(1, nodes + 1)}
+        super().__init__([Node(self.dir, *flags, id=id, ports=ports[id], env=env) for id in ports])
 
-    def __enter__(self) -> Self:
+    def start(self) -> None:
         signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
-        with ExitStack() as on_failure:
-            on_failure.push(self)
-            for node in self.nodes:
-                node.start()
-            for node in self.nodes:
-                node.wait_ready()
-            on_failure.pop_all()
-        return self
+        super().start()
 
-    def __exit__(self, *_: object) -> None:
-        for node in self.nodes:
-            node.stop()
-        if not self.is_kept:
-            shutil.rmtree(self.dir)
-
-    def leader(self) -> Node:
-        wait_until("a leader", lambda: any(node.answers("/leader") for node in self.nodes))
-        return next(node for node in self.nodes if node.answers("/leader"))
+    def stop(self) -> None:
+        super().stop()
+        self.temporary.cleanup()
 
     def cpu_seconds(self) -> float:
         return sum(node.cpu_seconds() for node in self.nodes)
@@ -178,7 +113,7 @@ class Cluster:
         """Runs a command of `quorate` as root, and returns what it prints."""
         env = os.environ | {"QUORATE_ENDPOINTS": at.url if at else ",".join(node.url for node in self.nodes)}
         env |= {"QUORATE_TOKEN": self.root_token} if self.root_token else {}
-        done = subprocess.run([self.binary, *arguments], env=env, capture_output=True, text=True, check=False)
+        done = subprocess.run([program(), *arguments], env=env, capture_output=True, text=True, check=False)
         if done.returncode:
             raise RuntimeError(f"quorate {' '.join(arguments)}: {done.stdout[-1000:]}{done.stderr[-1000:]}")
         return done.stdout

@@ -2,11 +2,10 @@
 """Measures the costs behind docs/CAPACITY.md: memory at rest, and the CPU time of sends, deliveries and replicas."""
 
 import argparse
-import subprocess
 import time
 from contextlib import ExitStack
 
-from cluster import HOST, Cluster, Node, free_ports
+from cluster import Cluster, Node
 
 LOW_RATE, HIGH_RATE = 200, 2000
 ROOMS, READERS_PER_ROOM = 10, 10
@@ -19,16 +18,6 @@ def send_us(cluster: Cluster, rate: int, seconds: int, *workload: str) -> float:
     load = f"--rate {rate} --duration {seconds} --rooms {ROOMS} --members 1 --message-bytes 100 --warm-up 0 --sample 1"
     report = cluster.bench(*workload, *load.split())
     return (cluster.cpu_seconds() - before) * 1e6 / int(report.get("sends", report)["operations"])
-
-
-def start_replica(cluster: Cluster, number: int) -> Node:
-    port, peer_port = free_ports(2)
-    node = Node(cluster, number, port, peer_port, [])
-    command = [cluster.binary, "serve", "--replica", "--id", str(number), "--data-dir", str(node.data_dir)]
-    command += ["--client-addr", f"{HOST}:{port}", "--peer-addr", f"{HOST}:{peer_port}", "--join", cluster.leader().url]
-    with node.log.open("ab") as log:
-        node.process = subprocess.Popen(command, stderr=log)
-    return node
 
 
 def main() -> None:
@@ -44,9 +33,7 @@ def main() -> None:
         read = send_us(cluster, LOW_RATE, seconds, "streams", "--subscribers", str(ROOMS * READERS_PER_ROOM))
         print(f"a delivery: {(read - plain) / READERS_PER_ROOM:.0f} µs")
         for number in REPLICAS:
-            replica = start_replica(cluster, number)
-            replicas.callback(replica.stop)
-            replica.wait_ready()
+            replicas.enter_context(Node(cluster.dir, "--replica", "--join", cluster.leader().url, id=number))
         copied = send_us(cluster, LOW_RATE, seconds, "send")
         print(f"a replica: {(copied - plain) / len(REPLICAS):.0f} µs of all voters for a send at {LOW_RATE} a second")
     with Cluster() as cluster:

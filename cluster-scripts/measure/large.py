@@ -18,7 +18,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from pathlib import Path
 
-from cluster import Cluster, Node, wait_until
+from cluster import Cluster, Node
+from local_nodes import until
 from marks import files_with, new_mark
 
 PAGE = 50
@@ -82,7 +83,7 @@ class Store:
                 return False
             return not any(node.metrics().get("quorate_search_behind_changes") for node in self.cluster.nodes)
 
-        wait_until("the nodes to rest", rests, WAIT_SECONDS)
+        until(rests, "the nodes rest", WAIT_SECONDS)
         return self.cluster.cpu_seconds()
 
     def measure(self, seconds: int, rate: int) -> dict[str, float]:
@@ -116,7 +117,7 @@ class Store:
             node.stop(how)
             node.start()
             node.wait_ready()
-        wait_until("a page", lambda: self.node.answers(self.paths[0]))
+        self.node.wait_ready(self.paths[0])
 
     def set_erase_within(self, value: str) -> None:
         for node in self.cluster.nodes:
@@ -148,7 +149,7 @@ class Store:
             nodes = self.client.call("GET", "/v1/cluster/erase")["nodes"]
             return all(node.get("finished", 0) >= revision for node in nodes)
 
-        wait_until("the erasure", is_done, WAIT_SECONDS)
+        until(is_done, "the erasure is done", WAIT_SECONDS)
         seconds = time.monotonic() - began
         self.rest()
         new, total = sum((seen | self.tables(old)).values()), sum(old.values())

@@ -15,7 +15,8 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 
-from cluster import HOST, Cluster, Node, percentile, wait_until
+from cluster import Cluster, Node, percentile
+from local_nodes import HOST, until
 
 MESSAGES = "/v1/rooms/regions/messages"
 WARM_UP_SECONDS = 2
@@ -92,7 +93,7 @@ def main() -> None:
         if options.prefer:
             chosen = cluster.nodes[cluster.leader().id % 3]
             cluster.run("node", "prefer", str(chosen.id))
-            wait_until("the preferred leader", lambda: chosen.answers("/leader"), 20)
+            until(lambda: chosen.answers("/leader"), "the preferred node leads", 20)
         leader = cluster.leader()
         lines = [(leader, "write"), *((node, "read") for node in cluster.nodes)]
         runs = [[pool.submit(times_ms, *line, options.seconds) for _ in range(options.clients)] for line in lines]

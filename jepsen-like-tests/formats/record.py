@@ -15,26 +15,16 @@ import shutil
 import signal
 import socket
 import struct
-import subprocess
 import sys
 import threading
-import time
 import urllib.parse
+
+import local_nodes
+from local_nodes import until
 
 HOST = "127.7.1.{}"
 CLIENT, PEER, LISTEN = 7100, 7200, 7300
 SOON = 30
-
-
-def wait(what, check):
-    """Until `check` answers with something."""
-    end = time.monotonic() + SOON
-    while time.monotonic() < end:
-        found = check()
-        if found:
-            return found
-        time.sleep(0.02)
-    sys.exit(f"{what}: not within {SOON} s")
 
 
 class Wire:
@@ -97,60 +87,41 @@ class Wire:
                 pass
 
 
-class Cluster:
-    def __init__(self, binary, folder, voters):
-        self.binary, self.folder, self.wire = binary, folder, Wire()
-        self.processes, self.clients = {}, {}
-        self.first = ",".join(
-            f"{n}={HOST.format(n)}:{PEER}=http://{HOST.format(n)}:{CLIENT}" for n in voters
-        )
-        for node in voters:
-            self.start(node)
-        for node in voters:
-            self.wait_ready(node)
+class Cluster(local_nodes.Cluster):
+    def __init__(self, binary, folder):
+        self.wire, self.all = Wire(), {}
+        for n in range(1, 6):
+            host = HOST.format(n)
+            flag = f"--advertise-peer-addr={host}:{PEER}"
+            self.all[n] = local_nodes.Node(folder, flag, id=n, host=host, ports=(CLIENT, LISTEN), binary=binary)
+            self.all[n].advertised_peer_port = PEER
+        super().__init__([self.all[n] for n in (1, 2, 3)])
+        for node in self.nodes:
+            self.wire.open(node.id)
 
-    def start(self, node, *more, joins=None, client=CLIENT):
+    def start_node(self, node, *flags):
         self.wire.open(node)
-        self.clients[node] = client
-        host = HOST.format(node)
-        first = self.first.replace(f"http://{host}:{CLIENT}", f"http://{host}:{client}")
-        how = ["--join", joins] if joins else ["--initial-cluster", first]
-        args = [self.binary, "serve", "--id", str(node), "--data-dir", str(self.folder / f"node-{node}"),
-                "--client-addr", f"{host}:{client}", "--peer-addr", f"{host}:{LISTEN}",
-                "--advertise-peer-addr", f"{host}:{PEER}", *how, *more]
-        with open(self.folder / f"node-{node}.log", "ab") as log:
-            self.processes[node] = subprocess.Popen(args, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+        self.all[node].flags += flags
+        self.all[node].start()
 
-    def stop(self, node, by=signal.SIGKILL):
-        self.processes[node].send_signal(by)
-        self.processes[node].wait(SOON)
+    def kill(self, node):
+        self.all[node].stop()
         self.wire.close(node)
 
+    def stop(self):
+        for node in self.all.values():
+            node.stop()
+
     def url(self, node):
-        return f"http://{HOST.format(node)}:{self.clients.get(node, CLIENT)}"
+        return self.all[node].url
 
     def log(self, node):
-        return (self.folder / f"node-{node}.log").read_text()
+        return self.all[node].log.read_text()
 
     def add(self, asked, node, status, peer=None, **more):
         """With `peer` at the address of that node."""
         body = {"id": node, "client_url": self.url(node), "peer_addr": f"{HOST.format(peer or node)}:{PEER}", **more}
         self.call(asked, "POST", "/v1/cluster/nodes", body, status=status)
-
-    def end(self):
-        for process in self.processes.values():
-            if process.poll() is None:
-                process.kill()
-                process.wait()
-
-    def wait_ready(self, node):
-        wait(f"node {node} is ready", lambda: self.status(node, "/readyz") == 200)
-
-    def status(self, node, path):
-        try:
-            return self.call(node, "GET", path, status=None)[0]
-        except OSError:
-            return None
 
     def call(self, node, method, path, body=None, by=None, status=None, **headers):
         """The answer's status and JSON; with `status`, that one is insisted on."""
@@ -161,7 +132,7 @@ class Cluster:
             headers["X-Quorate-User"] = urllib.parse.quote(by)
         if body is not None:
             headers["Content-Type"] = "application/json"
-        connection = http.client.HTTPConnection(HOST.format(node), self.clients[node], timeout=SOON)
+        connection = http.client.HTTPConnection(HOST.format(node), self.all[node].port, timeout=SOON)
         connection.request(method, path, None if body is None else json.dumps(body), headers)
         answer = connection.getresponse()
         text = answer.read()
@@ -171,11 +142,11 @@ class Cluster:
         parsed = json.loads(text) if text and "json" in answer.headers.get("Content-Type", "") else None
         return answer.status, parsed
 
-    def leader(self, among):
-        return wait("a leader", lambda: next((n for n in among if self.status(n, "/leader") == 200), None))
+    def leader_among(self, among):
+        return until(lambda: next((n for n in among if self.all[n].answers("/leader")), None), "a node leads")
 
     def lead(self, node, among):
-        if self.leader(among) != node:
+        if self.leader_among(among) != node:
             self.call(node, "POST", "/v1/cluster/transfer", {"to": node}, status=200)
 
     def wait_member(self, asked, node, there):
@@ -183,7 +154,7 @@ class Cluster:
             nodes = self.call(asked, "GET", "/v1/cluster", status=200)[1]["nodes"]
             return any(n["id"] == node and n["role"] == "voter" for n in nodes) == there
 
-        wait(f"node {node} {'votes' if there else 'has left'}", look)
+        until(look, f"node {node} {'votes' if there else 'has left'}")
 
 
 def chat(c):
@@ -260,12 +231,12 @@ def chat(c):
     back = write(200, "PUT", "/v1/locks/back", {"owner": "short", "ttl_ms": hour}, "bo")["token"]
     write(204, "DELETE", f"/v1/locks/back?token={back}", None, "bo")
     write(200, "PUT", "/v1/locks/brief", {"owner": "brief", "ttl_ms": 100}, "bo")
-    wait("a lock expires", lambda: not c.call(1, "GET", "/v1/locks/brief", status=200)[1]["holders"])
+    until(lambda: not c.call(1, "GET", "/v1/locks/brief", status=200)[1]["holders"], "a lock expires")
 
 
 def wait_for_lock(c, node, owner, by, waiters, **headers):
     """Begins to wait for the lock `nightly`; returns the connection when the waiter is counted."""
-    connection = http.client.HTTPConnection(HOST.format(node), c.clients[node], timeout=3600)
+    connection = http.client.HTTPConnection(HOST.format(node), c.all[node].port, timeout=3600)
     body = json.dumps({"owner": owner, "ttl_ms": 60_000, "wait_ms": 3_600_000, "data": [owner]})
     headers = {name.replace("_", "-"): value for name, value in headers.items()}
     connection.request("PUT", "/v1/locks/nightly", body,
@@ -275,21 +246,18 @@ def wait_for_lock(c, node, owner, by, waiters, **headers):
 
 
 def wait_waiters(c, node, waiters):
-    wait(f"{waiters} wait", lambda: c.call(node, "GET", "/v1/locks/nightly", status=200)[1]["waiters"] == waiters)
+    until(lambda: c.call(node, "GET", "/v1/locks/nightly", status=200)[1]["waiters"] == waiters, f"{waiters} wait")
 
 
 def main(binary, folder):
     folder = pathlib.Path(folder)
     folder.mkdir()
-    c = Cluster(binary, folder, [1, 2, 3])
-    try:
+    with Cluster(binary, folder) as c:
         record(c, folder)
-    finally:
-        c.end()
 
 
 def record(c, folder):
-    wait("sessions are there", lambda: c.call(1, "GET", "/v1/cluster")[1]["version"] >= 3)
+    until(lambda: c.call(1, "GET", "/v1/cluster")[1]["version"] >= 3, "sessions are there")
     chat(c)
 
     # A client that is gone, and a node that is gone and comes back elsewhere, no longer wait.
@@ -297,28 +265,29 @@ def record(c, folder):
     wait_waiters(c, 1, 0)
     c.lead(1, [1, 2, 3])
     wait_for_lock(c, 3, "fallen", "bo", 1)
-    c.stop(3)
-    c.start(3, client=CLIENT + 1)
-    c.wait_ready(3)
+    c.kill(3)
+    c.all[3].port += 1
+    c.start_node(3)
+    c.all[3].wait_ready()
     wait_waiters(c, 1, 0)
 
     # A leader that dies, one that hangs, one that hands over.
-    c.stop(1)
-    leader = c.leader([2, 3])
-    c.start(1)
-    c.wait_ready(1)
-    c.processes[leader].send_signal(signal.SIGSTOP)
-    c.leader([n for n in [1, 2, 3] if n != leader])
-    c.processes[leader].send_signal(signal.SIGCONT)
-    c.wait_ready(leader)
+    c.kill(1)
+    leader = c.leader_among([2, 3])
+    c.start_node(1)
+    c.all[1].wait_ready()
+    c.all[leader].send_signal(signal.SIGSTOP)
+    c.leader_among([n for n in [1, 2, 3] if n != leader])
+    c.all[leader].send_signal(signal.SIGCONT)
+    c.all[leader].wait_ready()
     c.lead(2, [1, 2, 3])
 
     # Node 4 takes the place of node 3, which hears that it was removed. Asked of a follower, which is also refused once.
     c.add(1, 4, 409, peer=2)
     c.add(1, 4, 202, replaces=3)
-    c.start(4, "--log-age-max-s", "1", joins=c.url(1))
+    c.start_node(4, "--log-age-max-s", "1", "--join", c.url(1))
     c.wait_member(1, 4, True)
-    c.processes[3].wait(SOON)
+    c.all[3].process.wait(SOON)
 
     # Two who wait, one of them under a key. From here on the state stays as it is.
     c.lead(4, [1, 2, 4])
@@ -329,19 +298,19 @@ def record(c, folder):
 
     # A follower whose state is on its disk, and which then dies: its log goes back to the beginning.
     c.call(1, "POST", "/v1/cluster/snapshot", {}, status=202)
-    wait("the snapshot is there", lambda: "took a snapshot" in c.log(1))
-    c.stop(1)
+    until(lambda: "took a snapshot" in c.log(1), "the snapshot is there")
+    c.kill(1)
     keep(folder / "node-1", folder / "whole")
 
     # Node 5 comes when the leader's log no longer goes back so far, and gets a snapshot. Then the dead node goes.
-    wait("the log is purged", lambda: re.search(r'"purge_upto":"Some.[1-9]', c.log(4)))
-    c.start(5, joins=c.url(4))
+    until(lambda: re.search(r'"purge_upto":"Some.[1-9]', c.log(4)), "the log is purged")
+    c.start_node(5, "--join", c.url(4))
     c.add(2, 5, 202)
     c.wait_member(4, 5, True)
-    c.wait_ready(5)
+    c.all[5].wait_ready()
     c.call(2, "DELETE", "/v1/cluster/nodes/1", status=204)
     c.wait_member(5, 1, False)
-    c.stop(5)
+    c.kill(5)
     keep(folder / "node-5", folder / "from-snapshot")
     for connection in waiting:
         connection.close()

@@ -2,17 +2,15 @@
 
 import base64
 import json
-import os
-import subprocess
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 
-import httpx
 from Crypto.PublicKey import ECC
 from Crypto.Signature import eddsa
 
 from people import CLIENT, SERVER, User, ok
 
-from support import ROOT_TOKEN, URLS, unique, until
+from local_nodes import Node, free_port, until
+from support import ROOT_TOKEN, URLS, unique
 
 PASSWORD = "correct horse battery"
 ONE_TIME = "signed_curve25519"
@@ -22,10 +20,8 @@ NOT_JSON, BAD_JSON, INVALID = (400, "M_NOT_JSON"), (400, "M_BAD_JSON"), (400, "M
 FORBIDDEN, NOT_FOUND, TOO_LARGE = (403, "M_FORBIDDEN"), (404, "M_NOT_FOUND"), (413, "M_TOO_LARGE")
 MISSING = (400, "M_MISSING_PARAM")
 
-BINARY = os.environ["QUORATE_BIN"]
-# The ports follow those of the three shared nodes.
-CLIENT_ADDRESS, PEER_ADDRESS = (f"127.0.0.1:{int(os.environ['TEST_CLIENT_PORT']) + offset}" for offset in (11, 12))
-OWN_URL = f"http://{CLIENT_ADDRESS}"
+OWN_PORTS = free_port(), free_port()
+OWN_URL = f"http://127.0.0.1:{OWN_PORTS[0]}"
 
 
 def error_of(response):
@@ -37,22 +33,9 @@ def error_of(response):
 
 @contextmanager
 def own_node(folder, *flags):
-    """Serves the data in `folder`/node as a cluster of one node, and gives root."""
-    serve = [BINARY, "serve", "--id", "1", "--data-dir", "node", "--initial-cluster", f"1={PEER_ADDRESS}={OWN_URL}"]
-    serve += ["--client-addr", CLIENT_ADDRESS, "--peer-addr", PEER_ADDRESS, *flags]
-    with subprocess.Popen(serve, cwd=folder) as node:
-        root = User("root", ROOT_TOKEN, OWN_URL)
-
-        def has_upgraded():
-            assert node.poll() is None
-            with suppress(httpx.TransportError):
-                return root.request("GET", "/v1/cluster").json().get("version", 0) >= 5
-
-        try:
-            until(has_upgraded)
-            yield root
-        finally:
-            node.kill()
+    """Serves the data in `folder`/node-1 as a cluster of one node, and gives root."""
+    with Node(folder, *flags, ports=OWN_PORTS):
+        yield User("root", ROOT_TOKEN, OWN_URL)
 
 
 def enable_matrix(root):

@@ -9,7 +9,7 @@ import socket
 import subprocess
 import threading
 import time
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from email.message import Message
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -17,12 +17,11 @@ from urllib.parse import unquote
 
 from people import CLIENT, SERVER, User, ok
 
-from support import REPOSITORY, ROOT_TOKEN, WAIT_S, unique, until
+from local_nodes import WAIT_S, Cluster, Node, free_port, program, until
+from support import ROOT_TOKEN, unique
 
-BINARY = os.environ["QUORATE_BIN"]
-# The ports follow those of the shared nodes.
-PORT = int(os.environ["TEST_CLIENT_PORT"]) + 40
-URLS = [f"http://127.0.0.1:{PORT + node}" for node in (1, 2, 3)]
+PORTS = [(free_port(), free_port()) for _ in range(3)]
+URLS = [f"http://127.0.0.1:{port}" for port, _ in PORTS]
 # The only address in --outgoing-allow.
 ALLOWED = "127.0.0.2"
 PASSWORD = "green tea with milk"
@@ -108,53 +107,45 @@ class Handler(BaseHTTPRequestHandler):
 
 
 class Nodes:
-    """Three nodes that serve Matrix clients. Each setting is a flag of `quorate serve`."""
+    """Three nodes that serve Matrix clients, numbered as in URLS. Each setting is a flag of `quorate serve`."""
 
     def __init__(self, folder, **settings):
-        settings = {"cluster_dir": folder / "cluster", "outgoing_allow": ALLOWED, "sign_in_rate": 1000} | settings
+        settings = {"outgoing_allow": ALLOWED, "sign_in_rate": 1000} | settings
         # A new leader may repeat requests, so a busy machine must not cause an election.
         settings |= {"election_timeout_min_ms": 3000, "election_timeout_max_ms": 4000}
-        self.env = os.environ | {f"QUORATE_{name.upper()}": str(value) for name, value in settings.items()}
+        env = os.environ | {f"QUORATE_{name.upper()}": str(value) for name, value in settings.items()}
+        self.cluster = Cluster([Node(folder, id=id, ports=ports, env=env) for id, ports in enumerate(PORTS, 1)])
         self.root = User("root", ROOT_TOKEN, URLS[0])
 
     def __enter__(self):
-        try:
-            self.control("up", "--client-port", PORT, "--peer-port", PORT + 100)
+        with ExitStack() as on_failure:
+            on_failure.enter_context(self.cluster)
             assert self.command("matrix", "enable", SERVER).returncode == 0
-            for url in URLS:
-                until(lambda url=url: User("", None, url).request("GET", f"{CLIENT}/login").is_success)
-        except BaseException:
-            self.__exit__()
-            raise
+            for node in self.cluster.nodes:
+                node.wait_ready(f"{CLIENT}/login")
+            on_failure.pop_all()
         return self
 
     def __exit__(self, *_):
-        # A graceful shutdown takes two seconds. `kill` refuses if a node is not running.
-        try:
-            self.control("kill", "all")
-        except subprocess.CalledProcessError:
-            self.control("down")
-
-    def control(self, *arguments):
-        command = [REPOSITORY / "cluster-scripts/cluster", *map(str, arguments)]
-        return subprocess.run(command, env=self.env, check=True, stdout=subprocess.PIPE, text=True).stdout
+        self.cluster.stop()
 
     def command(self, *arguments):
         """Runs `quorate` as root."""
         env = os.environ | {"QUORATE_TOKEN": ROOT_TOKEN, "QUORATE_ENDPOINTS": ",".join(URLS)}
-        return subprocess.run([BINARY, *arguments], env=env, capture_output=True, text=True, check=False)
+        return subprocess.run([program(), *arguments], env=env, capture_output=True, text=True, check=False)
 
     def leader(self):
-        return int(self.control("leader")) - 1
+        return self.cluster.leader().id - 1
 
     @contextmanager
-    def without(self, node):
-        self.control("kill", node + 1)
+    def without(self, number):
+        node = self.cluster.nodes[number]
+        node.stop()
         try:
             yield
         finally:
-            self.control("restart", node + 1)
-            until(lambda: User("", None, URLS[node]).request("GET", "/readyz").is_success)
+            node.start()
+            node.wait_ready()
 
     def user(self, prefix, node=0, **fields):
         name = unique(prefix)

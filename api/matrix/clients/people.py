@@ -9,7 +9,8 @@ from urllib.parse import quote
 
 import httpx
 
-from support import ROOT_TOKEN, TLS, URLS, WAIT_S, unique
+from local_nodes import WAIT_S
+from support import ROOT_TOKEN, TLS, URLS, unique
 
 SERVER = "localhost"
 CLIENT = "/_matrix/client/v3"

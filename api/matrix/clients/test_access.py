@@ -8,7 +8,8 @@ import pytest
 
 from people import APIS, CLIENT, CLIENT_V1, ROOT, SERVER, Room, User, ok, text
 
-from support import unique, until
+from local_nodes import until
+from support import unique
 
 # The statuses in a private room. `200/403` is the status in a Matrix room and that in a native room. The admin is not
 # a member, but may download any file. A row with `*` also holds for /v1, except for the admin, who may do more there.

@@ -7,7 +7,8 @@ import time
 from devices import FORBIDDEN, NOT_FOUND, PASSWORD, CrossSigning, Device, error_of, one_time_keys
 from people import CLIENT, ROOT, User, ok
 
-from support import URLS, until
+from local_nodes import until
+from support import URLS
 
 WRONG = (401, "M_FORBIDDEN")
 

@@ -10,7 +10,8 @@ from integrations import ALLOWED, PASSWORD, URLS, Nodes, Recorder, add_second_fa
 from people import APIS, CLIENT, CLIENT_V1, SERVER, User, ok, text
 from test_specification import PICTURE
 
-from support import long, unique, until
+from local_nodes import until
+from support import long, unique
 
 LOGIN = "m.login.application_service"
 FORBIDDEN, EXCLUSIVE = (403, "M_FORBIDDEN"), (400, "M_EXCLUSIVE")

@@ -4,7 +4,7 @@ import pytest
 
 from people import APIS, CLIENT_V1, SERVER, User, ok, relation
 
-from support import until
+from local_nodes import until
 
 pytestmark = pytest.mark.parametrize("api", APIS)
 

@@ -20,7 +20,8 @@ from devices import (
 )
 from people import CLIENT, ROOT, ok
 
-from support import URLS, until
+from local_nodes import until
+from support import URLS
 
 
 @pytest.fixture

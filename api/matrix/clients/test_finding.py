@@ -5,7 +5,8 @@ import pytest
 from devices import FORBIDDEN, INVALID, NOT_FOUND, error_of
 from people import APIS, CLIENT, CLIENT_V1, ROOT, SERVER, Room, User, ok, text
 
-from support import unique, until
+from local_nodes import until
+from support import unique
 
 
 def search(user, word, params=None, **criteria):

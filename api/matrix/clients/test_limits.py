@@ -23,7 +23,8 @@ from devices import (
 )
 from people import CLIENT, HTTP, User, ok, text
 
-from support import ROOT_TOKEN, long, until
+from local_nodes import until
+from support import ROOT_TOKEN, long
 
 KIB, MIB = 1 << 10, 1 << 20
 

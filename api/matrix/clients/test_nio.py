@@ -15,7 +15,8 @@ from nio.store import SqliteMemoryStore
 
 from people import CLIENT, User, related, text
 
-from support import URLS, WAIT_S, Cluster, long, unique
+from local_nodes import WAIT_S
+from support import URLS, Cluster, long, unique
 
 pytestmark = pytest.mark.anyio
 

@@ -11,7 +11,6 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from devices import (
-    BINARY,
     OWN_URL,
     PASSWORD,
     CrossSigning,
@@ -24,7 +23,8 @@ from devices import (
 )
 from people import CLIENT, ok, text
 
-from support import REPOSITORY, ROOT_TOKEN, URLS, Cluster, until
+from local_nodes import program, until
+from support import REPOSITORY, ROOT_TOKEN, URLS, Cluster
 
 THROTTLED, UNAVAILABLE = (429, "M_LIMIT_EXCEEDED"), (503, "M_UNKNOWN")
 
@@ -80,7 +80,7 @@ def test_the_settings_for_calls_sessions_and_sign_ins_apply(tmp_path):
 def test_a_restore_keeps_devices_and_key_backups_but_nothing_that_may_have_been_used(tmp_path):
     def quorate(*arguments):
         variables = os.environ | {"QUORATE_TOKEN": ROOT_TOKEN, "QUORATE_ENDPOINTS": OWN_URL}
-        subprocess.run([BINARY, *arguments], cwd=tmp_path, env=variables, check=True)
+        subprocess.run([program(), *arguments], cwd=tmp_path, env=variables, check=True)
 
     with own_node(tmp_path) as root:
         enable_matrix(root)
@@ -100,8 +100,8 @@ def test_a_restore_keeps_devices_and_key_backups_but_nothing_that_may_have_been_
         ada.say(room, "undone")
         undone, later, since = ada.create_backup(), ada.another("LATER"), ada.sync()["next_batch"]
 
-    shutil.rmtree(tmp_path / "node")
-    quorate("backup", "restore", "backups", "--data-dir", "node")
+    shutil.rmtree(tmp_path / "node-1")
+    quorate("backup", "restore", "backups", "--data-dir", "node-1")
     with own_node(tmp_path):
         assert (ada.status(), later.status()) == ("soft logout", "signed out")
         ada, bob = ada.sign_in(device_id="PHONE"), bob.another("PHONE")

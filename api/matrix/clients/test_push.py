@@ -10,7 +10,8 @@ import pytest
 from integrations import PASSWORD, URLS, Nodes, Recorder, refusal
 from people import APIS, CLIENT, User, ok, related, text
 
-from support import ROOT_TOKEN, long, unique, until
+from local_nodes import until
+from support import ROOT_TOKEN, long, unique
 
 NOTIFY = "/_matrix/push/v1/notify"
 RULES = f"{CLIENT}/pushrules/global"

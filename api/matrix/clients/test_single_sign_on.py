@@ -17,7 +17,8 @@ from integrations import PASSWORD, URLS, Nodes, Recorder, add_second_factor, ref
 from oauth.plain_app import INVALID_GRANT, App, encode, error, is_signed_in, page_of
 from people import CLIENT, HTTP, User, ok
 
-from support import TLS, WAIT_S, unique, until
+from local_nodes import WAIT_S, until
+from support import TLS, unique
 
 APP = "https://app.example/?tab=1&theme=dark#/home"
 REDIRECT = f"{CLIENT}/login/sso/redirect"
@@ -234,7 +235,7 @@ def test_the_audit_records_a_confirmation_at_the_issuer(folder, issuer):
     ok(ada.request("POST", f"{CLIENT}/logout", {}))
 
     def records():
-        *lines, _ = (folder / "cluster/node-1.log").read_text().split("\n")
+        *lines, _ = (folder / "node-1.log").read_text().split("\n")
         found = [json.loads(line) for line in lines if line.startswith('{"time"') and ada.name in line]
         return "user.sign_out" in [record["event"] for record in found] and found
 

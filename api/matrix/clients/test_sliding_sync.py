@@ -9,7 +9,8 @@ import pytest
 
 from people import APIS, CLIENT, SERVER, ok
 
-from support import URLS, WAIT_S, long, unique, until
+from local_nodes import WAIT_S, until
+from support import URLS, long, unique
 
 SYNC = "/_matrix/client/unstable/org.matrix.simplified_msc3575/sync"
 STEPS = 100

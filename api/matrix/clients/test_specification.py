@@ -18,7 +18,8 @@ from referencing.jsonschema import DRAFT202012
 from devices import BACKUP, ONE_TIME, PASSWORD, CrossSigning, Device, one_time_keys, room_key
 from people import APIS, CLIENT, CLIENT_V1, HTTP, ROOT, SERVER, Room, User, ok, related, text
 
-from support import unique, until
+from local_nodes import until
+from support import unique
 
 CHECKOUT = os.environ.get("QUORATE_TEST_MATRIX_SPEC", "")
 DATA = Path(CHECKOUT).resolve() / "data"

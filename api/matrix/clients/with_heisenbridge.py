@@ -1,20 +1,21 @@
 """Bridges a room to IRC with heisenbridge and ngircd. cluster-scripts/checks/matrix-bridge runs this file."""
 
 import json
+import signal
 import socket
 import subprocess
 import sys
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, suppress
 
 import httpx
 import pytest
 
-from integrations import PORT, URLS, Nodes, Recorder
+from integrations import URLS, Nodes, Recorder
 from people import CLIENT, HTTP, Room, ok
 
-from support import WAIT_S, until
+from local_nodes import WAIT_S, Process, free_port, until
 
-IRC_PORT, BRIDGE_PORT = PORT + 5, PORT + 6
+IRC_PORT, BRIDGE_PORT = free_port(), free_port()
 NGIRCD = f"""[Global]
 Name = irc.test
 Info = Test
@@ -32,13 +33,8 @@ PAM = no
 """
 
 
-@contextmanager
-def running(*command):
-    with subprocess.Popen(command) as process:
-        try:
-            yield
-        finally:
-            process.kill()
+class Killed(Process):
+    stop_signal = signal.SIGKILL
 
 
 class IrcUser:
@@ -123,7 +119,8 @@ def test_heisenbridge_relays_each_message_once_and_in_order_across_a_failover(tm
         bridge += ["--listen-address", "127.0.0.1", "--listen-port", str(BRIDGE_PORT)]
         bridge += ["--owner", ada.user.id, URLS[follower]]
         (tmp_path / "ngircd.conf").write_text(NGIRCD)
-        programs.enter_context(running("ngircd", "--nodaemon", "--passive", "--config", tmp_path / "ngircd.conf"))
+        ngircd = ["ngircd", "--nodaemon", "--passive", "--config", tmp_path / "ngircd.conf"]
+        programs.enter_context(Killed(ngircd, tmp_path / "ngircd.log"))
         ben = IrcUser()
         ben.send("NICK ben")
         ben.send("USER ben 0 * :Ben")
@@ -131,7 +128,7 @@ def test_heisenbridge_relays_each_message_once_and_in_order_across_a_failover(tm
         ben.send("JOIN #tea")
         ben.receive(" 366 ")
 
-        with running(*bridge):
+        with Killed(bridge, tmp_path / "bridge.log"):
             control = ada.room(0)
             ada.send(control, "ADDNETWORK lab")
             ada.receive("Network added")
@@ -153,7 +150,7 @@ def test_heisenbridge_relays_each_message_once_and_in_order_across_a_failover(tm
         ben.receive("QUIT")
 
         # The restarted bridge finds its settings in its account data.
-        programs.enter_context(running(*bridge))
+        programs.enter_context(Killed(bridge, tmp_path / "bridge.log"))
         ben.receive("JOIN")
         ben.send("PRIVMSG #tea :back again")
         assert ada.receive("back again")["room_id"] == channel.id

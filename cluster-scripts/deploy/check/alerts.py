@@ -9,6 +9,7 @@ import sys
 
 import proxies
 import web
+from local_nodes import until
 
 # Metrics that the test nodes do not export: Prometheus creates `up`, and the others exist only with TLS.
 NOT_HERE = {
@@ -37,9 +38,9 @@ def main(*ports):
     docs = proxies.DEPLOY.parent.parent / "docs"
     manual = (docs / "OPERATIONS.md").read_text()
 
-    web.wait_for("the nodes have compared their data", lambda: "quorate_state_differs{" in metrics(ports))
-    web.wait_for("the nodes know of a backup", lambda: "quorate_backup_every_seconds{" in metrics(ports))
-    web.wait_for("the nodes know of the schedule", lambda: "quorate_backup_failing{" in metrics(ports))
+    until(lambda: "quorate_state_differs{" in metrics(ports), "the nodes have compared their data")
+    until(lambda: "quorate_backup_every_seconds{" in metrics(ports), "the nodes know of a backup")
+    until(lambda: "quorate_backup_failing{" in metrics(ports), "the nodes know of the schedule")
     shown = set(re.findall(r"^(\w+)", metrics(ports), re.MULTILINE))
     named = set(re.findall(r"\b(?:quorate|process)_\w+", rules)) | {"up"}
     alerts = re.findall(r"- alert: (\w+)", rules)

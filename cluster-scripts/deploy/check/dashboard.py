@@ -8,12 +8,12 @@ import json
 import math
 import pathlib
 import re
-import subprocess
 import sys
 import urllib.parse
 
 import proxies
 import web
+from local_nodes import Process, free_port, until
 
 VARIABLES = {"$job": "quorate", "$instance": ".*", "$__rate_interval": "10s", "$__range": "1m"}
 READY_TIMEOUT_S = 60
@@ -43,17 +43,8 @@ def problem(port, query, labels):
     return next((f"no label {label}" for label in labels for one in series if label not in one["metric"]), None)
 
 
-@contextlib.contextmanager
-def running(command, log):
-    with open(log, "wb") as output, subprocess.Popen(command, stdout=output, stderr=output) as process:
-        try:
-            yield
-        finally:
-            process.terminate()
-
-
 def main(binary, folder, *ports):
-    folder, port = pathlib.Path(folder), web.free_port()
+    folder, port = pathlib.Path(folder), free_port()
     job = {"job_name": "quorate", "static_configs": [{"targets": [f"127.0.0.1:{node}" for node in ports]}]}
     (folder / "prometheus.yml").write_text(json.dumps({"global": {"scrape_interval": "1s"}, "scrape_configs": [job]}))
     prometheus = [
@@ -71,9 +62,9 @@ def main(binary, folder, *ports):
             wrong[:] = [f"{title}: {why}" for title, *query in queries() if (why := problem(port, *query))]
         return not wrong
 
-    with running(prometheus, folder / "prometheus.log"), running(load, folder / "load.log"):
+    with Process(prometheus, folder / "prometheus.log"), Process(load, folder / "load.log"):
         try:
-            web.wait_for("each query returns a number", all_answered, READY_TIMEOUT_S)
+            until(all_answered, "each query returns a number", READY_TIMEOUT_S)
         finally:
             print(*wrong, sep="\n")
     print(f"Prometheus answers all {len(list(queries()))} queries of the dashboard")

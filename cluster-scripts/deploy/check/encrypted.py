@@ -5,7 +5,6 @@
 
 import contextlib
 import json
-import os
 import pathlib
 import signal
 import subprocess
@@ -13,28 +12,29 @@ import sys
 import time
 
 import fronts
+import local_nodes
 import proxies
 import web
+from local_nodes import program, until
 
-BINARY = os.environ["QUORATE_BIN"]
 # More than a few health checks, so that a proxy whose checks fail has taken the nodes out of service.
 HEALTHY_S = 4
 
 
 def quorate(*words: str | pathlib.Path) -> str:
-    return subprocess.check_output([BINARY, *words], env={}, text=True)
+    return subprocess.check_output([program(), *words], env={}, text=True)
 
 
-class Node:
-    def __init__(self, folder: pathlib.Path, running: contextlib.ExitStack, *command: str) -> None:
-        self.folder, self.port, self.authority = folder, web.free_port(), folder / "keys/ca.crt"
-        addresses = ["--address=127.0.0.1", f"--client-port={self.port}", f"--peer-port={web.free_port()}"]
-        self.printed = json.loads(quorate(*command, *addresses, "--dir", folder, "--output=json"))
-        with open(folder / "log", "wb") as log:
-            serve = [BINARY, "serve", "--config", folder / "quorate.toml"]
-            self.process = running.enter_context(subprocess.Popen(serve, env={}, stdout=log, stderr=log))
-        running.callback(self.process.kill)
-        web.wait_for("the node is ready", lambda: answers(self.port, self.authority, "/readyz"))
+class Node(local_nodes.Node):
+    """Gets all its settings from the file that `command` writes."""
+
+    def __init__(self, folder: pathlib.Path, *command: str) -> None:
+        super().__init__(folder, authority=folder / "keys/ca.crt", env={})
+        addresses = ["--address=127.0.0.1", f"--client-port={self.port}", f"--peer-port={self.peer_port}"]
+        self.folder, self.printed = folder, json.loads(quorate(*command, *addresses, "--dir", folder, "--output=json"))
+
+    def arguments(self) -> list[str | pathlib.Path]:
+        return [*self.command, "--config", self.folder / "quorate.toml"]
 
 
 def answers(port: int, certificate: pathlib.Path, path: str) -> bool:
@@ -66,18 +66,19 @@ def requests(port: int, certificate: pathlib.Path, root_token: str, name: str) -
     fronts.large_file(client(port, certificate, token))
     fronts.closed(root)
     root.must("GET", "/v1/cluster")
-    web.wait_for(f"{name} keeps serving", lambda: time.monotonic() > began + HEALTHY_S and serves(port, certificate))
+    until(lambda: time.monotonic() > began + HEALTHY_S and serves(port, certificate), f"{name} keeps serving", web.TIMEOUT_S)
 
 
 def main(folder: pathlib.Path, certificate: pathlib.Path) -> None:
     with contextlib.ExitStack() as running:
-        first = Node(folder / "1", running, "init", "--domain=chat.example.test", "--behind-proxy=127.0.0.1")
-        nodes = [first] + [Node(folder / str(n), running, "join", it) for n, it in enumerate(first.printed["join_tokens"], 2)]
+        first = running.enter_context(Node(folder / "1", "init", "--domain=chat.example.test", "--behind-proxy=127.0.0.1"))
+        joins = enumerate(first.printed["join_tokens"], 2)
+        nodes = [first] + [running.enter_context(Node(folder / str(n), "join", token)) for n, token in joins]
         ports, token = [node.port for node in nodes], (first.folder / "root-token").read_text().strip()
         root = client(first.port, first.authority, token)
-        web.wait_for("all vote", lambda: [it["role"] for it in root.must("GET", "/v1/cluster")["nodes"]] == ["voter"] * 3)
+        until(lambda: [it["role"] for it in root.must("GET", "/v1/cluster")["nodes"]] == ["voter"] * 3, "all vote")
         environment = {"QUORATE_CONFIG": str(first.folder / "quorate.toml")}
-        subprocess.check_output([BINARY, "matrix", "enable", "chat.example.test"], env=environment)
+        subprocess.check_output([program(), "matrix", "enable", "chat.example.test"], env=environment)
 
         started = {}
         for proxy in proxies.ALL:
@@ -89,12 +90,12 @@ def main(folder: pathlib.Path, certificate: pathlib.Path) -> None:
             started[proxy.name] = port
             print(f"{proxy.name} verifies the nodes, and passes on streams, WebSockets and files")
 
-        leader = next(node for node in nodes if answers(node.port, node.authority, "/leader"))
+        leader = next(node for node in nodes if node.answers("/leader"))
         # Only health checks find a node that hangs, and nginx has none.
         for fault, names in ((signal.SIGSTOP, ["HAProxy", "Caddy"]), (signal.SIGKILL, list(started))):
-            leader.process.send_signal(fault)
+            leader.send_signal(fault)
             for name in names:
-                web.wait_for(f"{name} serves after {fault.name}", lambda name=name: serves(started[name], certificate))
+                until(lambda name=name: serves(started[name], certificate), f"{name} serves after {fault.name}", web.TIMEOUT_S)
             print(f"after {fault.name} of the leader, these go on: {', '.join(names)}")
 
 

@@ -19,6 +19,7 @@ import uuid
 
 import proxies
 import web
+from local_nodes import until
 
 CLIENTS = 4
 # The number of responses that each client must get before the fault, and again after it.
@@ -96,10 +97,8 @@ class Clients:
     def wait_for_answers(self, since):
         """Waits until each client has got responses to ANSWERS requests that it began after `since`."""
         clients = [waits for one in self.waited.values() for waits in one]
-        web.wait_for(
-            "all clients get answers",
-            lambda: all(sum(began > since for began, _ in waits) >= ANSWERS for waits in clients),
-        )
+        what = "all clients get answers"
+        until(lambda: all(sum(began > since for began, _ in waits) >= ANSWERS for waits in clients), what, web.TIMEOUT_S)
 
     def stop(self):
         self.over.set()
@@ -136,7 +135,7 @@ def lose_leader(fault, turn, group, folder, certificate, nodes_folder, ports):
         for name, one in clients.items():
             one.wait_for_answers(killed)
             print(f"{name:10}" + "".join(f"{wait * 1000:8.0f}" for wait in one.longest(killed).values()))
-    web.wait_for("the node is back", lambda: all(web.Client(one).ask("GET", "/readyz")[0] == 200 for one in ports))
+    until(lambda: all(web.Client(one).ask("GET", "/readyz")[0] == 200 for one in ports), "the node is back")
 
 
 def main(fault, folder, certificate, nodes_folder, rounds, *ports):

@@ -18,6 +18,7 @@ import time
 
 import proxies
 import web
+from local_nodes import until
 
 # Writes that are sent without an idempotency key. Locks are included because nginx has a separate location for them.
 WRITES = [("POST", "/write"), ("PUT", "/write"), ("PUT", "/v1/locks/nightly"), ("PATCH", "/write"), ("DELETE", "/write")]
@@ -228,7 +229,7 @@ def with_dying_nodes(proxy, folder, certificate):
             with proxy.run(log.parent, certificate, nodes) as port:
                 body = None if method == "GET" else {"text": "once"}
                 status, _ = web.Client(port, certificate).ask(method, path, body, **headers)
-                web.wait_for(f"{proxy.name} logs {path}", lambda: not is_logged or path.split("?")[0] in log.read_text())
+                until(lambda: not is_logged or path.split("?")[0] in log.read_text(), f"{proxy.name} logs {path}")
             assert status in (502, 503, 504), f"{method}: {status}"
             assert TOKEN not in log.read_text(), f"{proxy.name} logged a secret:\n{log.read_text()}"
             keys = [key for own, key in taken if own == path]

@@ -4,7 +4,6 @@ Needs PyYAML.
     manifests.py BINARY FOLDER PORT PORT PORT
 """
 
-import contextlib
 import json
 import os
 import pathlib
@@ -16,6 +15,7 @@ import encrypted
 import proxies
 import web
 import yaml
+from local_nodes import free_port, until
 
 
 def run(command, port, folder):
@@ -27,9 +27,7 @@ def run(command, port, folder):
 
 
 def leader(ports):
-    leads = []
-    web.wait_for("there is a leader", lambda: leads.extend(p for p in ports if web.Client(p).ask("GET", "/leader")[0] == 200) or leads)
-    return leads[0]
+    return until(lambda: next((port for port in ports if web.Client(port).ask("GET", "/leader")[0] == 200), None), "a node leads")
 
 
 def main(binary, folder, *ports):
@@ -39,9 +37,8 @@ def main(binary, folder, *ports):
     image = (proxies.DEPLOY / "Dockerfile").read_text().replace("\\\n", "")
     health = json.loads(re.search(r"^HEALTHCHECK .*? CMD (.*)$", image, re.MULTILINE)[1])
     assert run(health, ports[0], folder) == 0, "the health check fails for a running node"
-    assert run(health, web.free_port(), folder) != 0, "the health check passes for a dead node"
-    with contextlib.ExitStack() as running:
-        node = encrypted.Node(folder / "tls", running, "init", "--domain=chat.example.test", "--behind-proxy=127.0.0.1")
+    assert run(health, free_port(), folder) != 0, "the health check passes for a dead node"
+    with encrypted.Node(folder / "tls", "init", "--domain=chat.example.test", "--behind-proxy=127.0.0.1") as node:
         assert run(health, node.port, folder) == 0, "the health check fails for a node that requires TLS"
 
     parts = yaml.safe_load_all((proxies.DEPLOY / "kubernetes.yaml").read_text())

@@ -18,6 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 import failover
 import proxies
 import web
+from local_nodes import until
 
 CLIENT = "/_matrix/client/v3"
 POLL_S = 60
@@ -119,7 +120,7 @@ def start_polls(pool, user, port, since, nodes):
     while any(polls_at(node) == count for node, count in zip(nodes, before, strict=True)):
         assert len(polls) < 2 * len(nodes), "the proxy sends no poll to one of the nodes"
         polls.append(pool.submit(user.next_events, port, since))
-        web.wait_for("the poll waits", lambda: sum(map(polls_at, nodes)) == sum(before) + len(polls))
+        until(lambda: sum(map(polls_at, nodes)) == sum(before) + len(polls), "the poll waits")
     return polls
 
 

@@ -7,6 +7,7 @@ import re
 import subprocess
 
 import web
+from local_nodes import Process, free_port
 
 DEPLOY = pathlib.Path(__file__).resolve().parent.parent
 NODES = [f"10.0.0.{n}:7101" for n in (1, 2, 3)]
@@ -28,7 +29,7 @@ class Proxy:
     def run(self, folder, certificate, nodes, replica=None, authority=None, statuses=(200,)):
         """Yields the port once /livez has one of `statuses`. `authority` is the ca.crt of nodes that use TLS."""
         folder.mkdir()
-        port = web.free_port()
+        port = free_port()
         text = (DEPLOY / self.file).read_text()
         for pattern, new in self.replaced(port, certificate).items():
             text, count = re.subn(pattern, lambda _, new=new: new, text, flags=re.MULTILINE)
@@ -41,19 +42,13 @@ class Proxy:
         if replica:
             text = re.sub(r"# (.*)10\.0\.0\.4:7101", rf"\g<1>127.0.0.1:{replica}", text)
         (folder / self.file).write_text(self.around(folder, text))
-        with open(folder / "log", "ab") as log:
-            process = subprocess.Popen(self.command(folder), stdout=log, stderr=log, cwd=folder, env=self.environment(folder))
         # Caddy tries for 5 s before it reports a failure.
         timeout = 1 if 200 in statuses else 15
-        try:
-            web.wait_for(f"{self.name} answers", lambda: self.status(process, folder, port, certificate, timeout) in statuses)
+        with Process(self.command(folder), folder / "log", self.environment(folder)) as process:
+            process.until(lambda: self.status(port, certificate, timeout) in statuses, f"{self.name} answers")
             yield port
-        finally:
-            process.terminate()
-            process.wait()
 
-    def status(self, process, folder, port, certificate, timeout):
-        assert process.poll() is None, f"{self.name} has exited:\n{(folder / 'log').read_text()}"
+    def status(self, port, certificate, timeout):
         with contextlib.suppress(OSError):
             return web.Client(port, certificate, timeout=timeout).ask("GET", "/livez")[0]
 
@@ -88,7 +83,7 @@ class Nginx(Proxy):
 
     def replaced(self, port, certificate):
         return {
-            r"listen 80;": f"listen 127.0.0.1:{web.free_port()};",
+            r"listen 80;": f"listen 127.0.0.1:{free_port()};",
             r"listen 443": f"listen 127.0.0.1:{port}",
             r"/etc/nginx/quorate\.\w+": str(certificate),
             r"/var/log/nginx/access\.log": "log",

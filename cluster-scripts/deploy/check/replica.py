@@ -6,33 +6,23 @@
 import pathlib
 import sys
 
-import dashboard
 import proxies
 import web
+from local_nodes import Node
 
-ID = "4"
+ID = 4
 STREAMS = 12
 
 
-def is_ready(port):
-    try:
-        return web.Client(port).ask("GET", "/readyz")[0] == 200
-    except OSError:
-        return False
-
-
 def main(binary, folder, certificate, *nodes):
-    folder, nodes, port = pathlib.Path(folder), [int(node) for node in nodes], web.free_port()
+    folder, nodes = pathlib.Path(folder), [int(node) for node in nodes]
     web.Client(nodes[0]).must("POST", "/v1/rooms", {"room": "replica", "kind": "public"})
-    serve = [binary, "serve", "--id", ID, "--data-dir", folder / "data", "--replica"]
-    serve += ["--client-addr", f"127.0.0.1:{port}", "--peer-addr", f"127.0.0.1:{web.free_port()}"]
-    with dashboard.running([*serve, "--join", f"http://127.0.0.1:{nodes[0]}"], folder / "log"):
-        web.wait_for("the replica is ready", lambda: is_ready(port))
+    with Node(folder, "--replica", "--join", f"http://127.0.0.1:{nodes[0]}", id=ID, binary=binary) as replica:
         for proxy in proxies.ALL:
-            with proxy.run(folder / proxy.name, certificate, nodes, replica=port) as front:
+            with proxy.run(folder / proxy.name, certificate, nodes, replica=replica.port) as front:
                 clients = [web.Client(front, certificate) for _ in range(STREAMS)]
                 streams = [client.open("GET", "/v1/rooms/replica/stream") for client in clients]
-                held = [stream.getheader("X-Quorate-Node") for stream in streams].count(ID)
+                held = [stream.getheader("X-Quorate-Node") for stream in streams].count(str(ID))
                 # A proxy that is asked to stop waits for its open streams.
                 for client, stream in zip(clients, streams, strict=True):
                     stream.close()

@@ -1,12 +1,9 @@
 """A minimal HTTP client for one address, with TLS, event streams and WebSockets. Uses only the standard library."""
 
 import base64
-import contextlib
 import http.client
 import json
 import os
-import random
-import socket
 import ssl
 import struct
 import time
@@ -102,20 +99,3 @@ class WebSocket:
             if kind & 0x0F == 1:
                 return json.loads(text)
             assert kind & 0x0F != 8, f"the socket was closed: {text!r}"
-
-
-def free_port():
-    """Returns a free port below Linux's ephemeral range, so that no outgoing connection takes it before it is used."""
-    while True:
-        port = random.randrange(22000, 32000)
-        with socket.socket() as taken, contextlib.suppress(OSError):
-            taken.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            taken.bind(("127.0.0.1", port))
-            return port
-
-
-def wait_for(what, condition, seconds=TIMEOUT_S):
-    end = time.monotonic() + seconds
-    while not condition():
-        assert time.monotonic() < end, f"not within {seconds} s: {what}"
-        time.sleep(0.02)

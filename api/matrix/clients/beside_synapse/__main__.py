@@ -34,17 +34,16 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="checks/matrix-synapse")
     parser.add_argument("--seeds", default=ALL)
     parser.add_argument("--cache", type=Path, required=True)
-    parser.add_argument("--port", type=int, default=18950)
     parser.add_argument("--steps", action="store_true")
     options = parser.parse_args()
     names = conversations(options.seeds)
     with ExitStack() as stack:
         folder = Path(stack.enter_context(TemporaryDirectory()))
-        stack.enter_context(servers.quorate(folder, options.port + 1))
-        synapse = cache(lambda: stack.enter_context(servers.synapse(folder, options.port)))
+        port = stack.enter_context(servers.quorate(folder))
+        synapse = cache(lambda: stack.enter_context(servers.synapse(folder)))
         stories = [recorded(name, options.cache, synapse) for name in names]
         with ThreadPoolExecutor(AT_ONCE) as pool:
-            answers = pool.map(partial(repeat, port=options.port + 1), stories)
+            answers = pool.map(partial(repeat, port=port), stories)
             found = list(chain.from_iterable(map(differences, stories, answers)))
     for story in stories if options.steps else []:
         for number, step in enumerate(story.steps):

@@ -13,7 +13,8 @@ from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import quote, urlencode
 
-from .servers import CLIENT, SERVER, Json, Server, Synapse, until
+from .local_nodes import until
+from .servers import CLIENT, SERVER, Json, Server, Synapse
 
 USERS = ["ada", "bob", "cyd", "dee"]
 NAME = re.compile(r"<(?:[@#!$~][^<>]+|t\d+)>")

@@ -2,16 +2,17 @@
 
 import base64
 import json
-import os
 import secrets
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
+
+from .local_nodes import Node, Process, free_port, program
 
 Json = dict[str, Any]
 
@@ -29,13 +30,6 @@ from synapse.storage.databases.main.event_push_actions import EventPushActionsWo
 EventPushActionsWorkerStore._rotate_notifs = lambda self: None
 main()
 """
-
-
-def until(condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + WAIT_S
-    while not condition():
-        assert time.monotonic() < deadline, "the condition never held"
-        time.sleep(0.02)
 
 
 class Server:
@@ -86,32 +80,19 @@ class Quorate(Server):
 
 
 @contextmanager
-def running(command: list[str], env: dict[str, str], log: Path, is_up: Callable[[], bool]) -> Iterator[None]:
-    with log.open("w") as out, subprocess.Popen(command, env=env, stdout=out, stderr=out) as process:
-        try:
-            until(lambda: process.poll() is not None or is_up())
-            assert process.poll() is None, log.read_text()
-            yield
-        finally:
-            process.kill()
+def quorate(folder: Path) -> Iterator[int]:
+    """Yields the node's port."""
+    flags = ["--auth=on", "--sign-up=open", "--log-filter=warn"]
+    with Node(folder, *flags, env={"QUORATE_ROOT_TOKEN": ROOT_TOKEN}) as node:
+        env = {"QUORATE_TOKEN": ROOT_TOKEN, "QUORATE_ENDPOINTS": node.url}
+        subprocess.run([program(), "matrix", "enable", SERVER], env=env, check=True, stdout=subprocess.DEVNULL)
+        node.wait_ready(f"{CLIENT}/v3/login")
+        yield node.port
 
 
 @contextmanager
-def quorate(folder: Path, port: int) -> Iterator[Server]:
-    binary, address, peer = os.environ["QUORATE_BIN"], f"127.0.0.1:{port}", f"127.0.0.1:{port + 100}"
-    command = [binary, "serve", "--id=1", f"--data-dir={folder / 'data'}", "--auth=on", "--log-filter=warn"]
-    command += [f"--client-addr={address}", f"--peer-addr={peer}", f"--initial-cluster=1={peer}=http://{address}"]
-    command += ["--sign-up=open"]
-    server = Quorate(port)
-    with running(command, {"QUORATE_ROOT_TOKEN": ROOT_TOKEN}, folder / "node.log", lambda: server.serves("/readyz")):
-        env = {"QUORATE_TOKEN": ROOT_TOKEN, "QUORATE_ENDPOINTS": f"http://{address}"}
-        subprocess.run([binary, "matrix", "enable", SERVER], env=env, check=True, stdout=subprocess.DEVNULL)
-        until(lambda: server.serves(f"{CLIENT}/v3/login"))
-        yield server
-
-
-@contextmanager
-def synapse(folder: Path, port: int) -> Iterator[Server]:
+def synapse(folder: Path) -> Iterator[Server]:
+    port = free_port()
     free = {"per_second": 10_000, "burst_count": 10_000}
     listener = {"port": port, "bind_addresses": ["127.0.0.1"], "type": "http", "resources": [{"names": ["client"]}]}
     config = {
@@ -140,5 +121,6 @@ def synapse(folder: Path, port: int) -> Iterator[Server]:
     (folder / "synapse.json").write_text(json.dumps(config))
     command = [sys.executable, "-c", SYNAPSE, "-c", str(folder / "synapse.json")]
     server = Synapse(port)
-    with running(command, {"PYTHONHASHSEED": "0"}, folder / "synapse.log", lambda: server.serves(f"{CLIENT}/versions")):
+    with Process(command, folder / "synapse.log", {"PYTHONHASHSEED": "0"}) as process:
+        process.until(lambda: server.serves(f"{CLIENT}/versions"), "Synapse answers", WAIT_S)
         yield server

@@ -8,7 +8,7 @@ from marks.node import IS_LONG, matrix_id
 from marks.writes import Writes, matrix, v1
 from people import CLIENT, SERVER
 
-from support import until
+from local_nodes import until
 
 PLAIN_MEMBERS = ["cyd", "dan"]
 

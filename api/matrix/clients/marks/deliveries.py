@@ -6,7 +6,7 @@ from marks.node import IS_LONG
 from marks.writes import v1
 from people import CLIENT
 
-from support import until
+from local_nodes import until
 
 # An open feed stops native notifications, so nobody has both.
 SUBSCRIPTIONS = {"bob": ["open feed"], "cyd": ["open feed", "pusher"], "dan": ["notification"]}

@@ -10,12 +10,13 @@ from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from urllib.parse import urlencode
 
-from integrations import ALLOWED, BINARY, PORT
+from integrations import ALLOWED
 from people import SERVER
 
-from support import ROOT_TOKEN, WAIT_S, until
+import local_nodes
+from local_nodes import WAIT_S, until
+from support import ROOT_TOKEN
 
-ADDRESS, PEER = f"127.0.0.1:{PORT + 5}", f"127.0.0.1:{PORT + 105}"
 # The short run has fewer rooms, writes and reads, because the quick build is slow.
 IS_LONG = bool(os.environ.get("QUORATE_TEST_LONG"))
 
@@ -37,28 +38,23 @@ class Answer:
 
 @contextmanager
 def running_node(folder):
-    command = [BINARY, "serve", "--id=1", f"--data-dir={folder / 'data'}", "--auth=on", f"--outgoing-allow={ALLOWED}"]
-    command += [f"--client-addr={ADDRESS}", f"--peer-addr={PEER}", f"--initial-cluster=1={PEER}=http://{ADDRESS}"]
-    command += ["--log-filter=warn", f"--preview-allow={ALLOWED}"]
     env = {"PATH": os.environ["PATH"], "QUORATE_ROOT_TOKEN": ROOT_TOKEN}
-    with (folder / "node.log").open("w") as log, subprocess.Popen(command, env=env, stderr=log) as process:
-        try:
-            node = Node(folder / "data", env)
-            node.command("matrix", "enable", SERVER)
-            until(lambda: node.must("root", "GET", "/v1/matrix").json.get("ready"))
-            yield node
-        finally:
-            process.kill()
+    flags = ["--auth=on", f"--outgoing-allow={ALLOWED}", f"--preview-allow={ALLOWED}", "--log-filter=warn"]
+    with local_nodes.Node(folder, *flags, env=env) as process:
+        node = Node(f"{process.host}:{process.port}", process.data_dir, env)
+        node.command("matrix", "enable", SERVER)
+        until(lambda: node.must("root", "GET", "/v1/matrix").json.get("ready"))
+        yield node
 
 
 class Node:
-    def __init__(self, data, env):
-        self.data, self.env, self.tokens = data, env, {"root": ROOT_TOKEN}
-        self.connection = HTTPConnection(ADDRESS, timeout=WAIT_S)
+    def __init__(self, address, data, env):
+        self.address, self.data, self.env, self.tokens = address, data, env, {"root": ROOT_TOKEN}
+        self.connection = HTTPConnection(self.address, timeout=WAIT_S)
 
     def command(self, *arguments):
-        env = self.env | {"QUORATE_TOKEN": ROOT_TOKEN, "QUORATE_ENDPOINTS": f"http://{ADDRESS}"}
-        done = subprocess.run([BINARY, *arguments], env=env, capture_output=True, text=True, check=False)
+        env = self.env | {"QUORATE_TOKEN": ROOT_TOKEN, "QUORATE_ENDPOINTS": f"http://{self.address}"}
+        done = subprocess.run([local_nodes.program(), *arguments], env=env, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stderr
 
     def headers(self, user):
@@ -84,7 +80,7 @@ class Node:
 
     def stream(self, user, path, position=None):
         """Opens a stream at once, and returns an iterator over its lines."""
-        connection = HTTPConnection(ADDRESS, timeout=WAIT_S)
+        connection = HTTPConnection(self.address, timeout=WAIT_S)
         connection.request("GET", path, headers=self.headers(user) | ({"last-event-id": position} if position else {}))
 
         def lines(response):
@@ -96,7 +92,7 @@ class Node:
     def websocket(self, user, request):
         """Sends one short frame, and yields the payloads of the node's frames."""
         upgrade = {"connection": "upgrade", "upgrade": "websocket", "sec-websocket-version": "13"}
-        with closing(HTTPConnection(ADDRESS, timeout=WAIT_S)) as connection:
+        with closing(HTTPConnection(self.address, timeout=WAIT_S)) as connection:
             headers = self.headers(user) | upgrade | {"sec-websocket-key": "A" * 22 + "=="}
             connection.request("GET", "/v1/ws", headers=headers)
             response, payload = connection.getresponse(), json.dumps(request).encode()

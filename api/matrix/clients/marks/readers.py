@@ -12,7 +12,7 @@ from marks.node import IS_LONG, matrix_id
 from marks.writes import COMMON
 from people import CLIENT, CLIENT_V1, SERVER
 
-from support import until
+from local_nodes import until
 
 FILTER = json.dumps({"room": {"include_leave": True, "timeline": {"limit": 500}}})
 SLIDING = {

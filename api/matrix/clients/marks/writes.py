@@ -8,7 +8,7 @@ from marks.model import USERS
 from marks.node import matrix_id
 from people import APIS, CLIENT, SERVER, related, text
 
-from support import until
+from local_nodes import until
 
 # Every text has this word, so that one search asks for all of them.
 COMMON = "tea"

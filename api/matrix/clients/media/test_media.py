@@ -12,7 +12,8 @@ from integrations import refusal
 from people import CLIENT, CLIENT_V1, ROOT, SERVER, User, ok
 from test_specification import png
 
-from support import WAIT_S, unique, until
+from local_nodes import WAIT_S, until
+from support import unique
 
 CREATE, UPLOAD = "/_matrix/media/v1/create", "/_matrix/media/v3/upload"
 NOBODY = User("nobody", None)

@@ -6,8 +6,9 @@ import subprocess
 from contextlib import closing, suppress
 from urllib.parse import urlsplit
 
-from integrations import PORT
+from local_nodes import free_port
 
+PORT = free_port()
 NEW_CERTIFICATE = """openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=proxy
     -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE -keyout key.pem -out certificate.pem"""
 

@@ -8,7 +8,8 @@ import pytest
 from devices import enable_matrix, own_node
 from people import CLIENT, CLIENT_V1, ROOT, User, ok, related, text
 
-from support import WAIT_S, long, until
+from local_nodes import WAIT_S, until
+from support import long
 
 
 def set_visibility(user, room, value):
@@ -71,6 +72,7 @@ def check_times(user, room, around):
 @long
 def test_an_upgrade_fills_the_indexes_and_retention_empties_them(tmp_path):
     with own_node(tmp_path, "--cluster-version-max=5") as root:
+        until(lambda: root.request("GET", "/v1/cluster").json().get("version") == 5)
         enable_matrix(root)
         ok(root.request("POST", "/v1/users", {"user": "ada"}))
         ada = User("ada", ok(root.request("POST", "/v1/users/ada/sessions", {}))["token"], root.url)

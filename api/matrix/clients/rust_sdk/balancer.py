@@ -9,7 +9,8 @@ import httpx
 
 from people import ThreadLocalTransport
 
-from support import TLS, URLS, WAIT_S
+from local_nodes import WAIT_S
+from support import TLS, URLS
 
 # Each request has a new connection, so that a dead node refuses it.
 LIMITS = httpx.Limits(max_connections=None, max_keepalive_connections=0)

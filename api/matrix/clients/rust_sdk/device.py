@@ -5,7 +5,7 @@ import time
 
 import matrix_sdk_python as sdk
 
-from support import WAIT_S
+from local_nodes import WAIT_S
 
 PASSWORD = "correct horse"
 UNREADABLE = "(unable to decrypt)"

@@ -11,7 +11,8 @@ from devices import OWN_URL, PASSWORD, enable_matrix, own_node
 from integrations import ALLOWED, Recorder, add_second_factor
 from people import User, ok
 
-from support import long, unique, until
+from local_nodes import until
+from support import long, unique
 
 NOBODY = User("nobody", None, OWN_URL)
 

@@ -3,7 +3,8 @@
 from devices import FORBIDDEN, OWN_URL, PASSWORD, Device, enable_matrix, error_of, own_node
 from people import CLIENT, CLIENT_V1, HTTP, ROOT, User, ok, text
 
-from support import URLS, long, unique, until
+from local_nodes import until
+from support import URLS, long, unique
 
 UNKNOWN = (401, "M_UNKNOWN_TOKEN")
 TOKEN_STAGE = "m.login.registration_token"

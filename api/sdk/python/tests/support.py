@@ -11,11 +11,11 @@ import httpx
 import pytest
 from quorate._http.connections import Connections
 
+from local_nodes import WAIT_S, until
+
 REPOSITORY = Path(__file__).resolve().parents[4]
 ROOT_TOKEN = os.environ["QUORATE_ROOT_TOKEN"]
 URLS = [f"http://127.0.0.1:{int(os.environ['TEST_CLIENT_PORT']) + node}" for node in (1, 2, 3)]
-# Only a broken client waits this long.
-WAIT_S = 60
 # The shared nodes have no TLS, so this trusts nobody.
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 # Marks repetitions, further killed leaders, and waits for long time-outs. `make test-long` runs them.
@@ -24,15 +24,6 @@ long = pytest.mark.skipif(not os.environ.get("QUORATE_TEST_LONG"), reason="it ru
 
 def unique(prefix):
     return f"{prefix}-{uuid.uuid4().hex[:8]}"
-
-
-def until(condition):
-    """Polls until the condition gives a true value, and returns that."""
-    deadline = time.monotonic() + WAIT_S
-    while not (value := condition()):
-        assert time.monotonic() < deadline, "the condition never held"
-        time.sleep(0.01)
-    return value
 
 
 class Cluster:

@@ -24,14 +24,14 @@ from quorate import (
 from quorate._http.connections import Connections
 from quorate._session import renewal
 
+from local_nodes import WAIT_S, until
 from own_node import jwt_of, running_node
-from support import ROOT_TOKEN, TLS, WAIT_S, unique, until
+from support import ROOT_TOKEN, TLS, unique
 
 
 @pytest.fixture(scope="module")
 def admin(tmp_path_factory):
     with running_node(tmp_path_factory.mktemp("node")) as url, Quorate(url, token=ROOT_TOKEN) as client:
-        client.request("GET", "/v1/users")
         yield client
 
 

@@ -9,7 +9,8 @@ import httpx
 import pytest
 from quorate import AsyncQuorate
 
-from support import URLS, WAIT_S, Network, unique
+from local_nodes import WAIT_S
+from support import URLS, Network, unique
 
 
 @pytest.fixture(scope="module")

@@ -1,13 +1,8 @@
 """The client's own connections: TLS, proxies, event loops and the limit of feeds."""
 
 import asyncio
-import base64
-import hmac
-import json
 import os
 import socket
-import subprocess
-import time
 from contextlib import suppress
 
 import httpx
@@ -15,43 +10,21 @@ import pytest
 from quorate import AsyncQuorate, Quorate, _feed
 from quorate._http.connections import default_http
 
-from support import ROOT_TOKEN, URLS, WAIT_S, until
-
-SECRET = "a secret that the app shares with the node"
-
-
-def jwt_of(user):
-    def encode(data):
-        return base64.urlsafe_b64encode(data).rstrip(b"=")
-
-    claims = {"iss": "app", "aud": "chat", "sub": user, "preferred_username": user, "exp": int(time.time()) + 3600}
-    content = b".".join(encode(json.dumps(part).encode()) for part in ({"alg": "HS256"}, claims))
-    return (content + b"." + encode(hmac.digest(SECRET.encode(), content, "sha256"))).decode()
+from local_nodes import WAIT_S, until
+from own_node import jwt_of, running_node
+from support import ROOT_TOKEN, URLS
 
 
 @pytest.fixture
 def tls_node(tmp_path):
     """The URL of a node with TLS and an issuer of JWTs. Its certificate authority is in `tmp_path`."""
-    program = os.environ["QUORATE_BIN"]
-    subprocess.run([program, "cert", "--dir", tmp_path, "1=127.0.0.1"], check=True)
-    (tmp_path / "node.toml").write_text('[[issuer]]\nissuer = "app"\naudience = "chat"\nsecret_file = "secret"\n')
-    (tmp_path / "secret").touch(0o600)
-    (tmp_path / "secret").write_text(SECRET)
-    with socket.create_server(("127.0.0.1", 0)) as one, socket.create_server(("127.0.0.1", 0)) as other:
-        address, peer = (f"127.0.0.1:{server.getsockname()[1]}" for server in (one, other))
-    url = f"https://{address}"
-    flags = f"--id 1 --data-dir data --client-addr {address} --peer-addr {peer} --initial-cluster 1={peer}={url}"
-    flags += " --tls-cert node-1.crt --tls-key node-1.key --config node.toml"
-    with subprocess.Popen([program, "serve", *flags.split()], cwd=tmp_path) as node:
-        try:
-            yield url
-        finally:
-            node.kill()
+    with running_node(tmp_path, "127.0.0.1") as url:
+        yield url
 
 
 def test_a_user_signs_in_with_a_jwt_over_tls(tls_node, tmp_path):
     with Quorate(tls_node, ca_file=tmp_path / "ca.crt", deadline_ms=WAIT_S * 1000) as client:
-        client.sign_in_with_jwt(jwt_of("ann"))
+        client.sign_in_with_jwt(jwt_of("ann", preferred_username="ann"))
         assert client.me()["user"] == "ann"
         room, feed = client.room("tea"), client.feed(client.position())
         room.create()

@@ -6,7 +6,8 @@ import threading
 import pytest
 from quorate import QuorateError, _consumer
 
-from support import URLS, WAIT_S, Clock, long, unique, until
+from local_nodes import WAIT_S, until
+from support import URLS, Clock, long, unique
 
 VISIBILITY_MS = 600_000
 

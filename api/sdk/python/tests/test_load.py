@@ -11,7 +11,8 @@ from quorate import AsyncQuorate, QuorateError, _consumer, _leader, _lock
 from quorate._http.connections import Connections
 from quorate._http.in_flight import IN_FLIGHT_MAX
 
-from support import TLS, URLS, WAIT_S
+from local_nodes import WAIT_S
+from support import TLS, URLS
 
 HOUR_MS = 3_600_000
 CALLS_MAX = IN_FLIGHT_MAX["call"]

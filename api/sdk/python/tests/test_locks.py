@@ -3,7 +3,8 @@
 import pytest
 from quorate import QuorateError, _lock, path
 
-from support import URLS, Clock, unique, until
+from local_nodes import until
+from support import URLS, Clock, unique
 
 TTL_MS = 600_000
 

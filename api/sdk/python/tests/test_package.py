@@ -9,8 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from local_nodes import until
 from pages import blocks
-from support import REPOSITORY, ROOT_TOKEN, URLS, until
+from support import REPOSITORY, ROOT_TOKEN, URLS
 
 PACKAGE, EXAMPLE = Path("api/sdk/python"), Path("docs/examples/assistant")
 README = REPOSITORY / PACKAGE / "README.md"

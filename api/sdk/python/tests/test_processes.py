@@ -13,7 +13,8 @@ import httpx
 import pytest
 from quorate import AsyncQuorate, Quorate
 
-from support import ROOT_TOKEN, URLS, WAIT_S, Network, unique, until
+from local_nodes import WAIT_S, until
+from support import ROOT_TOKEN, URLS, Network, unique
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 

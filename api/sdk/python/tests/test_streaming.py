@@ -9,7 +9,8 @@ import threading
 import pytest
 from quorate import QuorateError, StreamingTexts
 
-from support import WAIT_S, long, until
+from local_nodes import WAIT_S, until
+from support import long
 
 
 class Reader:

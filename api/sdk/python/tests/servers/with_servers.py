@@ -1,10 +1,9 @@
-"""Runs `app.py` in real servers, against a node with TLS. `cluster-scripts/checks/python-servers` installs the wheel."""
+"""Runs `app.py` in real servers, against a node with TLS. `checks/python-servers` installs the wheel."""
 
 import os
 import socket
 import subprocess
 import sys
-import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -14,32 +13,23 @@ import httpx
 import pytest
 from quorate import Quorate
 
+from local_nodes import WAIT_S, until
 from own_node import jwt_of, running_node
 
-# Only a broken client waits this long.
-WAIT_S = 60
 GUNICORN = "gunicorn app:wsgi --bind fd://{fd} --timeout 120 --graceful-timeout 120 --no-control-socket"
 UVICORN = "uvicorn app:asgi --fd {fd} --lifespan off --no-access-log"
-
-
-def until(condition):
-    deadline = time.monotonic() + WAIT_S
-    while not condition():
-        assert time.monotonic() < deadline, "the condition never held"
-        time.sleep(0.05)
 
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     folder = tmp_path_factory.mktemp("node")
-    with running_node(folder, tls=True) as url:
+    with running_node(folder, "localhost") as url:
         yield {"NODE": url, "CA_FILE": str(folder / "ca.crt")}
 
 
 @pytest.fixture(scope="module")
 def client(node):
     with Quorate(node["NODE"], ca_file=node["CA_FILE"], get_jwt=lambda: jwt_of("app")) as client:
-        client.me()
         yield client
 
 

@@ -1,0 +1,1 @@
+../../local-nodes/local_nodes.py
