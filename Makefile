@@ -2,7 +2,7 @@
 # The scripts in cluster-scripts/ do the work, and can also be run without make.
 
 .DEFAULT_GOAL := help
-.PHONY: help install package demo stop-demo test test-long torture compare build fmt lint arrows docs audit schemathesis
+.PHONY: help install package demo stop-demo test test-changed test-long torture compare build fmt lint arrows docs audit schemathesis
 
 # These variables would override the flags in .cargo/config.toml, and different flags rebuild every dependency.
 unexport RUSTFLAGS CARGO_ENCODED_RUSTFLAGS CARGO_BUILD_RUSTFLAGS CARGO_BUILD_TARGET
@@ -18,6 +18,9 @@ stop-demo: ## stop what `make demo` left running and delete its data
 
 test: ## run the checks for every change: formatting, lints, crate dependencies, tests, the manual
 	@bash cluster-scripts/test-all
+
+test-changed: ## run only the checks that your change can affect (BASE=COMMIT; FLAGS=--list, or --help)
+	@bash cluster-scripts/test-changed $(if $(BASE),--base '$(BASE)') $(FLAGS)
 
 test-long: ## run the long tests on the optimised build: every fault, simulation, planted bugs (hours, as root)
 	@bash cluster-scripts/torture

@@ -95,7 +95,8 @@ def cycle_problems(files: Mapping[str, str]) -> Iterator[str]:
 
 def main() -> int:
     names = [name for name in sys.stdin.read().split("\0") if SOURCE.fullmatch(name) and not EXEMPT.match(name)]
-    files = {name: Path(name).read_text(encoding="utf-8") for name in names}
+    # git also lists a file whose deletion is not staged yet.
+    files = {name: Path(name).read_text(encoding="utf-8") for name in names if Path(name).exists()}
     problems = [problem for file, text in files.items() for problem in word_problems(file, text)]
     problems += [*folder_problems(files), *cycle_problems(files)]
     rules = {file.removeprefix(RULES): text for file, text in files.items() if file.startswith(RULES)}
