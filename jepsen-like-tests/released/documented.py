@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Compares the names in the documentation of the libraries with those of the release (docs/COMPATIBILITY.md). It fails
+"""Compares the names in the documentation of the libraries with those of the releases (docs/COMPATIBILITY.md). It fails
 if a name is gone, or if a crate of the server has a new one.
 
     documented.py FOLDER            FOLDER has the output of `cargo doc --workspace --no-deps`, such as target/doc
-    documented.py FOLDER --print    prints the names, in the form of 1623fa55/documented.txt
+    documented.py FOLDER --print    prints the names that no release has, for COMMIT/documented.txt of a new one
 """
 
 import re
@@ -11,7 +11,8 @@ import sys
 from collections import defaultdict
 from pathlib import Path
 
-RELEASED = Path(__file__).parent / "1623fa55" / "documented.txt"
+# Each file has the names that its release added.
+RELEASED = sorted(Path(__file__).parent.glob("*/documented.txt"))
 CLIENT = "quorate_client"
 SERVER = ["raft_node", "quorate_api", "quorate_bench", "quorate_matrix", "quorate_names", "quorate_search"]
 SERVER += ["quorate_service", "quorate_state_machine", "quorate_storage"]
@@ -51,11 +52,11 @@ def parsed(text: str) -> set[str]:
 
 
 def main(folder: str, *flags: str) -> None:
-    text = listed(documented(Path(folder)))
+    now = parsed(listed(documented(Path(folder))))
+    released = {name for file in RELEASED for name in parsed(file.read_text(encoding="utf-8"))}
     if flags == ("--print",):
-        print(text, end="")
+        print(listed(now - released), end="")
         return
-    now, released = parsed(text), parsed(RELEASED.read_text(encoding="utf-8"))
     problems = [f"{name} is gone: keep it, and keep it documented" for name in sorted(released - now)]
     added = sorted(name for name in now - released if not name.startswith(f"{CLIENT}::"))
     problems += [f"{name} is new: make it private, or mark it #[doc(hidden)]" for name in added]

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Records data with a released `quorate` binary: runs three nodes on loopback, fills them, and writes an archive with
 their stopped directories and the answers that they gave (`want.json`). From format 2 on it also has a backup.
-Format 3 is recorded with accounts on and the Matrix API enabled.
+From format 3 on, accounts are on and the Matrix API is enabled. Format 4 also has scheduled backups, in `place`.
 
     record.py BINARY ARCHIVE        for example: record.py ./quorate-c424683 data-c424683.tar.xz
 
@@ -35,6 +35,7 @@ NODES = [1, 2, 3]
 HOST = "127.7.2.{}"
 CLIENT, PEER = 7100, 7200
 SOON = 30
+DAY_S = 24 * 3600
 # No start reads these, and RocksDB's have paths of the recording machine.
 LEFT_OUT = ["LOG", "LOG.old.*", "OPTIONS-*", "tmp"]
 TEA = "/v1/rooms/" + urllib.parse.quote("茶馆")
@@ -183,14 +184,17 @@ def fill_accounts(want: Want) -> Questions:
     do("POST", f"{answer}/append", {"offset": 0, "text": "Green"}, "helper")
     do("PATCH", answer, {"text": "Green tea.", "streaming": False}, "helper")
     do("PUT", "/v1/users/pest/suspension", {"reason": "spam"})
-    do("DELETE", "/v1/users/gone?erase=true")
-    wait("the user is erased", lambda: "done_at" in do("GET", "/v1/erasures")["erasures"][0])
-    wait("the index is built", lambda: do("GET", "/v1/search?q=oolong", by="bo")["complete"])
 
     of_root = ["policy", "users", "rooms", "users/cy/factors", "users/helper/keys", "suspensions", "erasures", "matrix"]
     own = [("ada", f"{LOBBY}/messages"), ("cy", "/v1/overview"), ("bo", "/v1/search?q=oolong&order=newest")]
     own += [("kim", "/v1/rooms/desk/messages"), ("helper", "/v1/me")]
     return [*(("root", f"/v1/{path}") for path in of_root), *own]
+
+
+def erase_user() -> None:
+    do("DELETE", "/v1/users/gone?erase=true")
+    wait("the user is erased", lambda: "done_at" in do("GET", "/v1/erasures")["erasures"][0])
+    wait("the index is built", lambda: do("GET", "/v1/search?q=oolong", by="bo")["complete"])
 
 
 def fill_matrix(want: Want) -> Questions:
@@ -239,6 +243,74 @@ def fill_matrix(want: Want) -> Questions:
     return [*(("m-ada", path) for path in of_ada), *others]
 
 
+def timestamp(seconds: float) -> str:
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
+
+
+def wait_for_backups() -> None:
+    """Waits until the scheduled backups have all writes so far."""
+    goal = timestamp(time.time() + 1)
+    wait("the backups are complete", lambda: do("GET", "/v1/cluster/backups")["schedule"].get("restorable_until", "") > goal)
+
+
+def schedule_backups(place: pathlib.Path) -> None:
+    do("PUT", "/v1/cluster/backups", {"place": str(place), "every_ms": DAY_S * 1000, "keep_ms": 14 * DAY_S * 1000})
+    wait("a base is proven", lambda: "proven_at" in do("GET", "/v1/cluster/backups")["schedule"])
+
+
+def fill_around_middle(want: Want) -> Questions:
+    """Writes to the room `long` before and after the time `middle`. Returns the questions about it."""
+    long = "/v1/rooms/long/messages"
+    do("POST", "/v1/rooms", {"room": "long", "kind": "public", "members": ["ada", "bo", "cy"]})
+    do("POST", f"{long}/batch", {"messages": [{"text": f"harbour {n}"} for n in range(20)]}, "bo")
+    want["keyed"] = do("POST", long, {"text": "once", "client_id": "once"}, "ada")["seq"]
+    middle_s = int(time.time()) + 1
+    want["middle"] = timestamp(middle_s)
+    wait("the middle is over", lambda: time.time() > middle_s + 1)
+    do("POST", long, {"text": "after the middle"}, "bo")
+    return [("ada", f"{long}?limit=99")]
+
+
+def fill_format_4(want: Want) -> Questions:
+    """What cluster version 6 added. Returns the questions about it."""
+    stays = "/v1/rooms/stays"
+    do("POST", "/v1/rooms", {"room": "stays", "kind": "group", "members": ["ada", "bo"]})
+    do("PATCH", stays, {"hide_history": True})
+    do("POST", f"{stays}/messages", {"text": "first stay"}, "ada")
+    do("DELETE", f"{stays}/members/bo")
+    do("POST", f"{stays}/messages", {"text": "between the stays"}, "ada")
+    do("PUT", f"{stays}/members/bo", {"role": "member"})
+    do("POST", f"{stays}/messages", {"text": "second stay"}, "ada")
+
+    do("PUT", "/v1/user-groups/design", {"members": ["ada", "bo"]})
+    want["link"] = do("POST", "/v1/invite-links", {"rooms": ["long"], "ttl_ms": 30 * DAY_S * 1000})
+    later = {"room": "long", "message": {"text": "next winter"}, "send_at": timestamp(time.time() + 300 * DAY_S)}
+    do("PUT", "/v1/me/scheduled/winter", later, "ada")
+    do("PUT", "/v1/me/notes", None, "cy")
+    do("PUT", "/v1/rooms/long/notifications", {"level": "all"}, "cy")
+    do("PUT", "/v1/rooms/long/unread", {"seq": 3}, "cy")
+    do("POST", "/v1/rooms", {"room": "shelved", "kind": "public", "members": ["cy"]})
+    do("POST", "/v1/rooms/shelved/messages", {"text": "for cy", "mentions": ["cy"]})
+    do("PUT", "/v1/rooms/shelved/archive")
+
+    knock = {"type": "m.room.join_rules", "state_key": "", "content": {"join_rule": "knock"}}
+    door = do("POST", f"{MATRIX}/createRoom", {"room_version": "11", "initial_state": [knock]}, "m-ada")["room_id"]
+    door = urllib.parse.quote(door, safe="")
+    do("POST", f"{MATRIX}/knock/{door}", {"reason": "may I?"}, "m-late")
+
+    do("PUT", "/v1/undo", {"within_ms": 180 * DAY_S * 1000})
+    do("POST", "/v1/rooms", {"room": "binned", "kind": "group", "members": ["ada", "bo"]})
+    do("POST", "/v1/rooms/binned/messages", {"text": "still wanted"}, "ada")
+    do("DELETE", "/v1/rooms/binned")
+    do("POST", "/v1/users", {"user": "dropped", "password": "password-dropped"})
+    do("DELETE", "/v1/users/dropped")
+    wait("the deletions are complete", lambda: not do("GET", "/v1/undo")["running"])
+
+    of_root = [("root", f"/v1/{path}") for path in ["user-groups", "invite-links", "deletions", "undo"]]
+    own = [("bo", f"{stays}/messages?after=0"), ("bo", f"{stays}/messages"), ("ada", "/v1/me/scheduled")]
+    return [*of_root, *own, ("cy", "/v1/me/mentions"), ("m-ada", f"{MATRIX}/rooms/{door}/state")]
+
+
 def recorded_answer(user: str | None, path: str) -> object:
     """Of a refusal only the code is kept: its request id and its words may differ."""
     status, body = ask("GET", path, by=user)
@@ -251,25 +323,32 @@ def record(binary: pathlib.Path, data: pathlib.Path, data_format: int) -> None:
         wait(f"node {node} is ready", lambda node=node: ask("GET", "/readyz", node=node)[0] == 200)
     wait(f"cluster version {version}", lambda: do("GET", "/v1/cluster")["version"] == version)
     want: Want = {}
-    if data_format == 3:
+    if data_format >= 3:
         want["tokens"] = TOKENS
-        questions = fill_accounts(want) + fill_matrix(want)
+        questions = fill_accounts(want)
+        if data_format == 4:
+            # Before the erasure, because a base after it has 800 KB of padding.
+            schedule_backups(data / "place")
+        erase_user()
+        questions += fill_matrix(want)
     else:
         questions = fill_format_1(want)
+    if data_format == 4:
+        questions += fill_around_middle(want) + fill_format_4(want)
     if data_format == 2:
         with socket.create_server((HOST.format(9), 0)) as receiver:
             questions += fill_format_2(want, "http://{}:{}/".format(*receiver.getsockname()))
     # Before the backup, because the first request for the push key makes that key.
     want["want"] = [[user, path, recorded_answer(user, path)] for user, path in questions]
     if data_format >= 2:
-        (data / "backup-key").write_text(secrets.token_hex(32) + "\n")
-        (data / "backup-key").chmod(0o600)
         create = ["backup", "create", "backup", "--key-file", "backup-key"]
         create += ["--token", TOKENS["root"]] if TOKENS else []
         subprocess.run([binary, *create, "--endpoints", f"http://{HOST.format(1)}:{CLIENT}"], cwd=data, check=True)
         for name in {file.name for file in data.glob("node-*/files/*/*.file")}:
             copies = f"node-*/files/*/{name}"
             wait("all nodes have the file", lambda copies=copies: len(list(data.glob(copies))) == len(NODES))
+    if data_format == 4:
+        wait_for_backups()
     (data / "want.json").write_text(json.dumps(want, ensure_ascii=False, indent=1), encoding="utf-8")
     if not do("GET", "/v1/cluster/verify")["agree"]:
         sys.exit("the nodes differ")
@@ -284,13 +363,17 @@ def anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
 
 def main(program: str, archive: str) -> None:
     binary = pathlib.Path(program).resolve()
-    # Format 2 came with the command `backup`, and format 3 with `matrix`.
-    helps = [subprocess.run([binary, name, "--help"], capture_output=True, check=False) for name in ["backup", "matrix"]]
+    # Format 2 came with the command `backup`, format 3 with `matrix`, and format 4 with `undo`.
+    commands = ["backup", "matrix", "undo"]
+    helps = [subprocess.run([binary, name, "--help"], capture_output=True, check=False) for name in commands]
     data_format = 1 + sum(shown.returncode == 0 for shown in helps)
     voters = ",".join(f"{n}={HOST.format(n)}:{PEER}=http://{HOST.format(n)}:{CLIENT}" for n in NODES)
     with tempfile.TemporaryDirectory() as folder:
         data, nodes = pathlib.Path(folder), []
-        if data_format == 3:
+        if data_format >= 2:
+            (data / "backup-key").touch(0o600)
+            (data / "backup-key").write_text(secrets.token_hex(32) + "\n")
+        if data_format >= 3:
             TOKENS["root"] = "r" * 40
             (data / "root-token").touch(0o600)
             (data / "root-token").write_text(TOKENS["root"])
@@ -300,6 +383,7 @@ def main(program: str, archive: str) -> None:
                 flags += ["--client-addr", f"{HOST.format(n)}:{CLIENT}", "--peer-addr", f"{HOST.format(n)}:{PEER}"]
                 flags += ["--outgoing-allow", HOST.format(9)] if data_format == 2 else []
                 flags += ["--auth", "on", "--root-token-file", "root-token"] if TOKENS else []
+                flags += ["--backup-key-file", "backup-key", "--erase-within", "365d"] if data_format == 4 else []
                 nodes.append(subprocess.Popen([binary, "serve", *flags], cwd=data))
             record(binary, data, data_format)
         finally:

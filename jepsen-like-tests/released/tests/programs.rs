@@ -14,24 +14,21 @@ mod c424683;
 #[allow(warnings, clippy::all, clippy::large_futures)]
 #[path = "../1623fa55/mod.rs"]
 mod commit_1623fa55;
+#[rustfmt::skip]
+#[allow(warnings, clippy::all, clippy::large_futures)]
+#[path = "../709bae26/mod.rs"]
+mod commit_709bae26;
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 use std::process::Command;
 
-use quorate_state_machine::VERSION_MAX;
 use quorate_torture::cluster::Cluster;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_client_program_of_c424683_runs() {
+async fn the_client_program_of_709bae26_runs() {
     let (_cluster, endpoints) = empty_cluster().await;
-    Box::pin(c424683::client::run(&endpoints)).await.unwrap();
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_client_program_of_1623fa55_runs() {
-    let (_cluster, endpoints) = empty_cluster().await;
-    Box::pin(commit_1623fa55::client::run(&endpoints)).await.unwrap();
+    Box::pin(commit_709bae26::client::run(&endpoints)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -51,6 +48,22 @@ async fn the_embedding_program_of_c424683_runs() {
     Box::pin(program).await.unwrap();
 }
 
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_client_program_of_c424683_runs() {
+        let (_cluster, endpoints) = empty_cluster().await;
+        Box::pin(c424683::client::run(&endpoints)).await.unwrap();
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_client_program_of_1623fa55_runs() {
+        let (_cluster, endpoints) = empty_cluster().await;
+        Box::pin(commit_1623fa55::client::run(&endpoints)).await.unwrap();
+    }
+}
+
 /// `SHA256SUMS` lists the programs, also those in other languages, the documented names and the golden data.
 #[test]
 fn the_released_files_are_unchanged() {
@@ -66,7 +79,6 @@ fn the_released_files_are_unchanged() {
 
 async fn empty_cluster() -> (Cluster, Vec<String>) {
     let cluster = Cluster::options().start().await.unwrap();
-    cluster.wait_version(VERSION_MAX.into()).await.unwrap();
     let endpoints = cluster.ids().into_iter().map(|id| cluster.node(id).url()).collect();
     (cluster, endpoints)
 }

@@ -1,5 +1,5 @@
-// Renders the program that was written against a released package. It shares the app of components.test.js, whose first
-// test also checks its types. Its checksum in jepsen-like-tests/released/SHA256SUMS prevents edits.
+// Renders the programs that were written against released packages. They share the app of components.test.js, whose
+// first test also checks their types. Their checksums in jepsen-like-tests/released/SHA256SUMS prevent edits.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,7 +15,7 @@ export function testReleased(app) {
     await room.thread(1).send("Paid in cash");
     await room.pin(1);
 
-    const page = await app.open(t, "released", "shopper");
+    const page = await app.open(t, "released-1623fa55", "shopper");
     const group = (name) => page.getByRole("group", { name, exact: true });
     await page.getByRole("navigation").getByRole("button", { name: /desk/ }).click();
     await group("Ticket").getByText("clerk ordered green tea").waitFor();
@@ -38,5 +38,31 @@ export function testReleased(app) {
     await group("Replies").getByText("Paid in cash").waitFor();
     await page.getByRole("button", { name: "Ask the desk" }).click();
     await page.getByRole("dialog").getByText("Thank you").waitFor();
+  });
+
+  test("the program of commit 709bae26 renders", async (t) => {
+    const [gardener, weeder] = [await app.newUser(t, "gardener"), await app.newUser(t, "weeder")];
+    await gardener.setUserStatus({ text: "In the greenhouse" });
+    const attributes = { season: "spring" };
+    const beds = await gardener.create({ room: "beds", kind: "group", members: ["weeder"], attributes });
+    await beds.send({ text: "Water the beans", mentions: ["weeder"] });
+    await (await gardener.create({ room: "notices", kind: "public" })).send("The gate is open");
+
+    const page = await app.open(t, "released-709bae26", "weeder");
+    const group = (name) => page.getByRole("group", { name, exact: true });
+    await page.getByText("In spring: beds").waitFor();
+    await group("Spring").getByRole("button", { name: /beds/ }).waitFor();
+    await group("Winter").getByText("The garden rests.").waitFor();
+    await group("Kept").getByText("Nothing is kept.").waitFor();
+    await group("Person").getByText("In the greenhouse").waitFor();
+    await group("Notices").getByText("The gate is open").waitFor();
+    await group("Planned").getByText("Nothing is planned.").waitFor();
+    await weeder.schedule("beds", { text: "Sow the peas" }, new Date(Date.now() + 86_400_000));
+    await group("Planned").getByText("Sow the peas").waitFor();
+
+    await group("Inbox").getByRole("button", { name: "Go there" }).click();
+    await group("Room").getByRole("textbox").fill("**Done**");
+    await page.keyboard.press("Enter");
+    await group("Room").locator("strong", { hasText: "Done" }).waitFor();
   });
 }

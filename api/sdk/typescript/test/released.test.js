@@ -9,7 +9,7 @@ test("the released programs run", { timeout: 240_000 }, async (context) => {
   const cluster = await startCluster();
   context.after(() => cluster.stop());
   // Only the first one needs an empty cluster.
-  for (const commit of ["c424683", "1623fa55"]) {
+  for (const commit of ["c424683", "1623fa55", "709bae26"]) {
     const { run } = await import(`./released/dist/${commit}.js`);
     await context.test(`commit ${commit}`, () => run(cluster.urls, ROOT_TOKEN));
   }
