@@ -7,7 +7,8 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { startBrowser, until } from "../../web/test/browser.js";
+import { eventually } from "../../sdk/typescript/test/until.js";
+import { startBrowser } from "../../web/test/browser.js";
 import { Element, press, serveElement } from "./element.js";
 
 const { TEST_HOMESERVER, TEST_REPORTS, QUORATE_BIN, QUORATE_ENDPOINTS } = process.env;
@@ -36,7 +37,7 @@ function killLeaders() {
       const [node] = (await cluster("kill", "leader", "-9")).match(/\d+/);
       killer.kills += 1;
       await cluster("restart", node);
-      await until(allAreReady, "all nodes are ready");
+      await eventually(allAreReady, "all nodes are ready");
       await interval;
     }
   })();

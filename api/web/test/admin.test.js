@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { LONG } from "../../sdk/typescript/test/until.js";
-import { checkAccessibility, until } from "./browser.js";
+import { LONG, eventually } from "../../sdk/typescript/test/until.js";
+import { checkAccessibility } from "./browser.js";
 import { PHONE, checkAppearance, useFixture } from "./fixture.js";
 
 const fixture = useFixture({ settings: ["--backup-key-file", "key"], files: { key: "1".repeat(64) } });
@@ -75,7 +75,7 @@ test("an admin finds, suspends, promotes and erases people by keyboard, but not 
   const page = await openAsAdmin(t, "ada", "people");
   const choose = async (user) => {
     await page.getByLabel("Find people by name").fill(user);
-    await until(
+    await eventually(
       async () => (await page.locator(".accounts li").allInnerTexts()).join().match(/@.*/g)?.join() === `@${user}`,
       user,
     );
@@ -186,7 +186,10 @@ test("the policy form changes only what was edited, and does not lock the admin 
   const field = (setting, label) => page.getByRole("group", { name: setting }).getByLabel(label);
   await press(page, "Use the preset Community");
   await confirm(page, "Use");
-  await until(async () => (await field("Messages a minute", "Users").inputValue()) === "120", "the preset is shown");
+  await eventually(
+    async () => (await field("Messages a minute", "Users").inputValue()) === "120",
+    "the preset is shown",
+  );
 
   const { rev, ...before } = await admin.updatePolicy({ guests: { locks: true } });
   await field("Messages a minute", "Users").fill("");
@@ -202,7 +205,7 @@ test("the policy form changes only what was edited, and does not lock the admin 
 
   await field("Admins need a second factor", "On").press("Space");
   await press(page, "Save");
-  await until(async () => (await admin.policy()).rev !== rev, "the policy is saved");
+  await eventually(async () => (await admin.policy()).rev !== rev, "the policy is saved");
   const users = { ...before.users, find_users: "all", public_rooms: false };
   delete users.messages_per_minute;
   const guests = { ...before.guests, bytes_per_day: 1_500_000 };
@@ -254,7 +257,7 @@ test("the cluster view says what the backups can restore, and warns if they do n
   const place = join(directory, "<b>it's");
   await root.put("/v1/cluster/backups", { body: { place, every_ms: 6 * 3_600_000, keep_ms: 90 * 86_400_000 } });
   t.after(() => root.delete("/v1/cluster/backups"));
-  await until(async () => /\d$/.test(await facts()), "the proof is shown");
+  await eventually(async () => /\d$/.test(await facts()), "the proof is shown");
   await says("The backups are up to date.", "Backups");
   assert.match(await facts(), /^\d+ seconds? ago \(.+\)\|.+<b>it's\|6 hours\|90 days\|.+:\d\d\|.+:\d\d$/);
 

@@ -6,8 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { LONG } from "../../sdk/typescript/test/until.js";
-import { until } from "./browser.js";
+import { LONG, eventually } from "../../sdk/typescript/test/until.js";
 import { PHONE, checkAppearance, useFixture } from "./fixture.js";
 import { DIST } from "./page-proxy.js";
 
@@ -18,7 +17,7 @@ async function open(t, user, options) {
   const chat = await fixture.newUser(t, user);
   await chat.join(user, { create: true });
   const page = await fixture.open(t, chat, `#/room/${user}`, { serviceWorkers: "allow", ...options });
-  await until(() => page.evaluate(() => window.navigator.serviceWorker.controller !== null), "the page is cached");
+  await eventually(() => page.evaluate(() => window.navigator.serviceWorker.controller !== null), "the page is cached");
   return page;
 }
 
@@ -77,7 +76,7 @@ test("the page loads from its copy while its proxy fails or hangs, and caches no
     // Mail programs add a query to links.
     await page.goto(`${fixture.proxy.url}/?from=${text}#/room/ann`);
     await write(page, text);
-    await until(async () => (await stored("ann")).includes(text), "the message is stored");
+    await eventually(async () => (await stored("ann")).includes(text), "the message is stored");
   }
   const others = ["client.mjs", "index.html", "offline.js", "worker.js"];
   const parts = (await readdir(DIST)).filter((name) => !others.includes(name)).map((name) => `page/${name}`);
@@ -120,7 +119,7 @@ test("after an upgrade, an open page still loads its parts and offers the new on
   });
   await upgrade(t);
   await page.dispatchEvent("html", "visibilitychange");
-  await until(() => page.evaluate(() => window.hasNewWorker), "the new version is cached");
+  await eventually(() => page.evaluate(() => window.hasNewWorker), "the new version is cached");
   await page.getByRole("link", { name: "Administration" }).click();
   await page.getByRole("button", { name: "@other" }).waitFor();
   await checkAppearance(page, "new-version");
@@ -171,7 +170,7 @@ test("what two tabs write offline outlasts them and a start without nodes, and i
   for (const tab of [first, third]) {
     await tab.getByRole("main").getByText(texts[2]).waitFor();
   }
-  await until(async () => (await savedKeys(first)).length === 0, "all are sent");
+  await eventually(async () => (await savedKeys(first)).length === 0, "all are sent");
   assert.deepEqual(await stored("cy"), texts);
   await third.close();
 
@@ -208,7 +207,7 @@ test("a reload while the page's own node is dead goes on with another node, sign
   await fixture.cluster.kill(1);
   await page.reload();
   await write(page, "After");
-  await until(async () => (await stored("dora")).join() === "Before,After", "both are stored");
+  await eventually(async () => (await stored("dora")).join() === "Before,After", "both are stored");
 });
 
 // Node 1 is dead since the test before.

@@ -92,17 +92,6 @@ export async function openTab(context, url, problems) {
   return page;
 }
 
-/** Polls until `condition` returns true. */
-export async function until(condition, what, waitMs = WAIT_MS_MAX) {
-  const end = Date.now() + waitMs;
-  while (!(await condition())) {
-    if (Date.now() > end) {
-      throw new Error(`not within ${waitMs} ms: ${what}`);
-    }
-    await new Promise((done) => setTimeout(done, 50));
-  }
-}
-
 /** Checks accessibility with axe, for example labels for screen readers and contrast. */
 export async function checkAccessibility(page) {
   if (await page.evaluate(() => !window.axe)) {

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { LONG } from "../../sdk/typescript/test/until.js";
-import { SECRET, SHIPPED, TCP, allocate, freePort, startCoturn } from "./calls/coturn.js";
+import { SECRET, SHIPPED, TCP, allocate, startCoturn } from "./calls/coturn.js";
+import { freePort } from "./client.js";
 import { button, startFixture } from "./calls/fixture.js";
 import { mediaFlows, statsOf } from "./calls/probe.js";
 

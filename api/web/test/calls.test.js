@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { IS_LONG, LONG } from "../../sdk/typescript/test/until.js";
-import { until } from "./browser.js";
+import { IS_LONG, LONG, eventually } from "../../sdk/typescript/test/until.js";
 import { button, startFixture } from "./calls/fixture.js";
 import { captures, hasHungUp, mediaFlows, reportState, statsOf, staysSilent, unplug } from "./calls/probe.js";
 import { PHONE, checkAppearance } from "./fixture.js";
@@ -79,7 +78,7 @@ test("three people: one joins late, leaves and returns, and nobody else gets in"
   await ringing(third).waitFor();
   await checkAppearance(third, "call-ringing-phone");
   await button(third, "拒绝并静音此聊天室").tap();
-  await until(() => eve.room(room.name).summary.muted, "the room is muted");
+  await eventually(() => eve.room(room.name).summary.muted, "the room is muted");
   const join = third.locator(".qr-call-message").last().getByRole("button", { name: "加入" });
   await join.tap();
   const pages = [first, second, third];
@@ -125,7 +124,7 @@ test("three people: one joins late, leaves and returns, and nobody else gets in"
   await cy.quorate.delete("/v1/rooms/{room}/members/{user}", { path: { ...path, user: "eve" } });
   await hasHungUp(third);
   await second.goto("about:blank");
-  await until(
+  await eventually(
     async () => (await max.quorate.get("/v1/rooms/{room}/calls/{seq}", call)).participants.length === 1,
     "dee has left",
   );
@@ -176,7 +175,7 @@ test("a call is declined, missed, accepted on one of two devices, moved, and end
   const ufrag = () => desk.evaluate(() => /ice-ufrag:\S+/.exec(window.probe.connections[0].remoteDescription.sdp)[0]);
   const before = await ufrag();
   await Promise.all([caller, desk].map((page) => reportState(page, "failed")));
-  await until(async () => (await ufrag()) !== before, "an offer restarts ICE");
+  await eventually(async () => (await ufrag()) !== before, "an offer restarts ICE");
 
   // Firefox closes the data channel when ICE fails, which is no hang-up. Then an offer fails, and is made again.
   await desk.evaluate(() => {
@@ -316,7 +315,7 @@ test("a shared screen takes the place of the camera until it ends", LONG, async 
   const [sharer, viewer] = [await fixture.open(t, sam, room), await fixture.open(t, tia, room)];
   const picture = tile(viewer, "screen-sam").locator("video");
   const hasWidth = (width) =>
-    until(async () => (await picture.evaluate((one) => one.videoWidth)) === width, `${width} pixels`);
+    eventually(async () => (await picture.evaluate((one) => one.videoWidth)) === width, `${width} pixels`);
   await button(sharer, "Start a video call").click();
   await button(viewer, "Accept without camera").click();
   await button(sharer, "Share your screen").click();

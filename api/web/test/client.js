@@ -22,6 +22,6 @@ const { outputFiles } = await build({
 // Without a name, each line of a stack trace would hold the whole bundle.
 const bundle = Buffer.from(`${outputFiles[0].text}//# sourceURL=client-bundle.js`);
 
-export const { Chat, freePorts, startCluster } = await import(
+export const { Chat, freePort, startCluster, startNode, startProcess } = await import(
   `data:text/javascript;base64,${bundle.toString("base64")}`
 );

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
-import { IS_LONG, LONG } from "../../sdk/typescript/test/until.js";
-import { until } from "./browser.js";
+import { IS_LONG, LONG, eventually } from "../../sdk/typescript/test/until.js";
 import { PHONE, checkAppearance, hold, signIn, useFixture } from "./fixture.js";
 
 const BYTES_MAX = 4 * 1024 * 1024;
@@ -14,7 +13,7 @@ const composer = (page) => page.locator("main .qr-composer textarea");
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const fileOf = (name, content = name) => ({ name, mimeType: "application/octet-stream", buffer: Buffer.from(content) });
 const attach = (page, ...files) => page.locator("main input[type=file]").setInputFiles(files);
-const loaded = (picture) => until(() => picture.evaluate(({ naturalWidth }) => naturalWidth > 0), "it is loaded");
+const loaded = (picture) => eventually(() => picture.evaluate(({ naturalWidth }) => naturalWidth > 0), "it is loaded");
 
 /** Creates a user and a room of the same name, and opens that room in a page. */
 async function openOwnRoom(t, user, options) {
@@ -101,7 +100,7 @@ test("files by button, paste and drop: the message waits for them, also in anoth
   await page.evaluate(() => (window.location.hash = "#/"));
   await composer(page).waitFor({ state: "detached" });
   release();
-  await until(() => room.messages.length > 0, "it is sent");
+  await eventually(() => room.messages.length > 0, "it is sent");
   assert.deepEqual(
     room.messages.map(({ text, files }) => [text, ...files.map(({ name }) => name)]),
     [["From the trip", "hill.png", "pasted.html", markup]],
@@ -177,14 +176,14 @@ test("on a phone: a voice message is recorded and played, and a video is played"
     await button(page, "录制语音消息").tap();
     await page.getByRole("timer").filter({ hasNotText: "0:00" }).waitFor();
     await button(page, end).tap();
-    await until(() => page.evaluate(() => !window.microphone.active), "the microphone is off");
+    await eventually(() => page.evaluate(() => !window.microphone.active), "the microphone is off");
   }
   await page.locator(".qr-attached audio[src]").waitFor();
   await checkAppearance(page, "phone-voice");
   await button(page, "发送").tap();
   for (const player of [page.locator(".is-sent audio[src]"), page.locator(".is-sent video[src]")]) {
     await player.evaluate((media) => media.play());
-    await until(() => player.evaluate(({ currentTime }) => currentTime > 0), "it plays");
+    await eventually(() => player.evaluate(({ currentTime }) => currentTime > 0), "it plays");
   }
 });
 
@@ -227,5 +226,5 @@ test("when the page's node dies, uploads, pictures and players switch to another
   release();
   await loaded(page.locator(".is-sent .qr-picture img"));
   await player.evaluate((media) => (media.currentTime = 300));
-  await until(() => player.evaluate(({ currentTime }) => currentTime > 300.2), "it plays on");
+  await eventually(() => player.evaluate(({ currentTime }) => currentTime > 300.2), "it plays on");
 });

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import Provider from "oidc-provider";
-import { IS_LONG, LONG } from "../../sdk/typescript/test/until.js";
-import { openPage, startBrowser, until } from "./browser.js";
+import { IS_LONG, LONG, eventually } from "../../sdk/typescript/test/until.js";
+import { openPage, startBrowser } from "./browser.js";
 import { startCluster } from "./client.js";
 import { checkAppearance } from "./fixture.js";
 import { startPageProxy } from "./page-proxy.js";
@@ -227,7 +227,7 @@ test("a late code is refused", LONG, async (t) => {
   const callback = await next(page, await authorization(page));
   codeLifeS = 60;
   const issuedS = Math.floor(Date.now() / 1000);
-  await until(() => Date.now() / 1000 >= issuedS + 2, "the code has expired");
+  await eventually(() => Date.now() / 1000 >= issuedS + 2, "the code has expired");
   assert.match(await finish(page, callback), /^401 .*invalid_grant/);
 });
 

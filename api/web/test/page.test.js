@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { LONG } from "../../sdk/typescript/test/until.js";
-import { checkAccessibility, openPage, startBrowser, until } from "./browser.js";
+import { LONG, eventually } from "../../sdk/typescript/test/until.js";
+import { checkAccessibility, openPage, startBrowser } from "./browser.js";
 import { Chat, startCluster } from "./client.js";
 import { signIn } from "./fixture.js";
 import { startPageProxy } from "./page-proxy.js";
@@ -104,7 +104,7 @@ test("two people on two nodes chat while the leader is killed: nothing is lost, 
     }
   };
   const killInTheMiddle = async () => {
-    await until(async () => (await textsOf(bob)).length > 15, "the first messages arrive");
+    await eventually(async () => (await textsOf(bob)).length > 15, "the first messages arrive");
     await cluster.kill(leader);
   };
   t.after(async () => {
@@ -114,8 +114,8 @@ test("two people on two nodes chat while the leader is killed: nothing is lost, 
   await Promise.all([writeAll(ann, fromAnn), writeAll(bob, fromBob), killInTheMiddle()]);
 
   for (const page of [ann, bob]) {
-    await until(async () => (await textsOf(page)).length >= 51, "all messages are there");
-    await until(async () => (await page.locator(".is-pending, .is-failed").count()) === 0, "all are stored");
+    await eventually(async () => (await textsOf(page)).length >= 51, "all messages are there");
+    await eventually(async () => (await page.locator(".is-pending, .is-failed").count()) === 0, "all are stored");
   }
   const seen = await textsOf(ann);
   assert.deepEqual(await textsOf(bob), seen, "both see the same order");
@@ -184,12 +184,12 @@ test("by keyboard alone: sign up, find a room, answer in a thread, react", async
   await goTo("Join Rose garden", "ArrowDown");
   await keyboard.press("Enter");
   await messages(page).filter({ hasText: "roses?" }).waitFor();
-  await until(async () => (await focused()) === "Message to Rose garden", "the focus is where one writes");
+  await eventually(async () => (await focused()) === "Message to Rose garden", "the focus is where one writes");
 
   await keyboard.press("Shift+Tab");
   await goTo("Reply in a thread");
   await keyboard.press("Enter");
-  await until(async () => (await focused()) === "Reply in the thread", "the focus is in the thread");
+  await eventually(async () => (await focused()) === "Reply in the thread", "the focus is in the thread");
   await keyboard.type("I do.");
   await keyboard.press("Enter");
   await page.getByRole("complementary", { name: "Thread" }).getByText("I do.").waitFor();
@@ -204,7 +204,7 @@ test("by keyboard alone: sign up, find a room, answer in a thread, react", async
   await goTo("1 reply", "Shift+Tab");
   await goTo("Add a reaction");
   await keyboard.press("Enter");
-  await until(async () => (await focused()) === "Find an emoji", "the focus is in the picker");
+  await eventually(async () => (await focused()) === "Find an emoji", "the focus is in the picker");
   await keyboard.press("ArrowDown");
   await goTo("face with tears of joy", "ArrowRight");
   await keyboard.press("Enter");
@@ -322,7 +322,7 @@ test("markup stays text, names and links do not deceive, and the next user finds
   );
   await page.getByRole("searchbox").fill("attic");
   await page.getByRole("button", { name: `Join ${markup}` }).click();
-  await until(async () => (await messages(page).count()) === texts.length, "the messages are there");
+  await eventually(async () => (await messages(page).count()) === texts.length, "the messages are there");
   assert.deepEqual(await textsOf(page), texts);
   await page.locator("main .qr-messages strong").getByText(markup).waitFor();
   await page.getByRole("heading", { name: markup }).waitFor();
@@ -348,7 +348,7 @@ test("markup stays text, names and links do not deceive, and the next user finds
     ["Ada (@ada)", "Ada (@ada) (@<b>eve)"],
   ]) {
     await eve.quorate.patch("/v1/users/{user}", { path: { user: "<b>eve" }, body: { display_name } });
-    await until(async () => (await sender.textContent()).replace("\u200B", "") === shown, `the name is ${shown}`);
+    await eventually(async () => (await sender.textContent()).replace("\u200B", "") === shown, `the name is ${shown}`);
   }
 
   // The session ends while a draft and a dialog are open.

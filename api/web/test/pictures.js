@@ -2,7 +2,8 @@
 // Use the optimised build, and the fonts Inter, Noto Sans CJK and Noto Color Emoji.
 
 import { setTimeout } from "node:timers/promises";
-import { openPage, startBrowser, until } from "./browser.js";
+import { eventually } from "../../sdk/typescript/test/until.js";
+import { openPage, startBrowser } from "./browser.js";
 import { Chat, startCluster } from "./client.js";
 import { startPageProxy } from "./page-proxy.js";
 
@@ -140,10 +141,16 @@ try {
       await setTimeout(SEND_PAUSE_MS);
     }
   })();
-  await until(async () => (await admin.locator("polyline").getAttribute("points"))?.split(" ").length > 12, "a line");
+  await eventually(
+    async () => (await admin.locator("polyline").getAttribute("points"))?.split(" ").length > 12,
+    "a line",
+  );
   await cluster.kill(await cluster.leader());
   await admin.getByText("The process of the old leader was gone.").waitFor();
-  await until(async () => (await admin.locator("polyline").getAttribute("points"))?.split(" ").length > 25, "a line");
+  await eventually(
+    async () => (await admin.locator("polyline").getAttribute("points"))?.split(" ").length > 25,
+    "a line",
+  );
   isOver = true;
   await sending;
   await shoot(admin, "cluster");

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startEndpoint } from "../../sdk/typescript/test/endpoint.js";
-import { until } from "./browser.js";
+import { eventually } from "../../sdk/typescript/test/until.js";
 import { PHONE, checkAppearance, useFixture } from "./fixture.js";
 
 const fixture = useFixture({ settings: ["--outgoing-allow", "127.0.0.1/32"] });
@@ -78,7 +78,7 @@ test(
     await checkAppearance(page, "notifications");
 
     await page.goto(`${origin}/livez`);
-    await until(async () => (await openStreams()) === 1, "only bob's feed is open");
+    await eventually(async () => (await openStreams()) === 1, "only bob's feed is open");
     await room.send({ text: "@ann <b>tea</b>?", mentions: ["ann"] });
     const data = JSON.stringify(await endpoint.next());
     const worker = pushWorker(page);
@@ -111,8 +111,8 @@ test(
 
     await page.getByRole("button", { name: "Settings" }).click();
     await page.getByRole("button", { name: "Sign out" }).click();
-    await until(async () => (await storedSubscription(page)) === null, "the browser has unsubscribed");
-    await until(async () => (await ann.notifications.devices()).length === 0, "the node has forgotten the device");
+    await eventually(async () => (await storedSubscription(page)) === null, "the browser has unsubscribed");
+    await eventually(async () => (await ann.notifications.devices()).length === 0, "the node has forgotten the device");
   },
 );
 
@@ -187,39 +187,39 @@ test("a device shows an incoming call once, in the page's language, for as long 
     window.dispatchEvent(new window.Event("focus"));
     document.hasFocus = () => false;
   });
-  await until(async () => (await shown()).length === 0, "the page closes the notification");
+  await eventually(async () => (await shown()).length === 0, "the page closes the notification");
   // The pages of a headless browser never lose the focus.
   await worker.evaluate(() => Object.defineProperty(globalThis.WindowClient.prototype, "focused", { value: false }));
   await push(ring);
   assert.deepEqual(await shown(), [["lee", "邀请你视频通话", true, `#/room/${encodeURIComponent(room.name)}`]]);
   await room.send("Pick up");
-  await until(() => page.evaluate(() => window.shown.length > 0), "the page notifies");
+  await eventually(() => page.evaluate(() => window.shown.length > 0), "the page notifies");
   assert.deepEqual(await page.evaluate(() => window.shown), ["Pick up"]);
 
   await page.getByRole("button", { name: "拒绝", exact: true }).waitFor();
   await kim.quorate.post("/v1/rooms/{room}/calls/{seq}/decline", { path: { ...path, seq } });
-  await until(async () => (await shown()).length === 0, "the notification is closed");
+  await eventually(async () => (await shown()).length === 0, "the notification is closed");
 
   // Only a node can say that a call rings.
   await room.send({ kind: "call", text: "Video call", attributes: { call: { state: "waiting" } } });
-  await until(() => page.evaluate(() => window.shown.at(-1) === "视频通话"), "it is shown as a message");
+  await eventually(() => page.evaluate(() => window.shown.at(-1) === "视频通话"), "it is shown as a message");
 
   await push({ ...ring, id: "second", seq: 9 });
   await push({ ...ring, id: "missed", seq: 9, call: undefined, text: "Missed video call" });
-  await until(async () => (await shown()).map(([, body]) => body).join() === "未接来电", "the call is replaced");
+  await eventually(async () => (await shown()).map(([, body]) => body).join() === "未接来电", "the call is replaced");
 
   // A browser whose page is closed learns from the node that the call was declined.
   await push(ring);
   await push(await endpoint.next());
   const bodies = async () => (await shown()).map(([, body]) => body).sort();
-  await until(async () => (await bodies()).join() === "未接来电,来电已停止响铃", "the ringing stops");
+  await eventually(async () => (await bodies()).join() === "未接来电,来电已停止响铃", "the ringing stops");
 
   // Without push, the page shows the call itself.
   await page.getByRole("button", { name: "设置" }).click();
   await page.getByRole("button", { name: "通知" }).click();
   await page.getByLabel("页面关闭后").uncheck();
   await lee.quorate.post("/v1/rooms/{room}/calls", { path, body: { peer: "again" } });
-  await until(() => page.evaluate(() => window.shown.at(-1) === "邀请你语音通话"), "the page shows the call");
+  await eventually(() => page.evaluate(() => window.shown.at(-1) === "邀请你语音通话"), "the page shows the call");
   assert.equal(await page.evaluate(() => window.shown.length), 3);
 });
 
@@ -228,9 +228,9 @@ test("a frozen page closes its feed, so that nodes notify, and catches up afterw
   await gus.join("ice", { create: true });
   gus.close();
   const page = await fixture.open(t, gus, "#/room/ice");
-  await until(async () => (await openStreams()) === 1, "the feed is open");
+  await eventually(async () => (await openStreams()) === 1, "the feed is open");
   await page.dispatchEvent("html", "freeze");
-  await until(async () => (await openStreams()) === 0, "the feed is closed");
+  await eventually(async () => (await openStreams()) === 0, "the feed is closed");
   await gus.quorate.post("/v1/rooms/{room}/messages", { path: { room: "ice" }, body: { text: "Thaw" } });
   await page.dispatchEvent("html", "resume");
   await page.getByRole("main").getByText("Thaw").waitFor();
@@ -242,10 +242,10 @@ test("a session that is ended elsewhere ends the subscription", async (t) => {
   await subscribe(page, cleo);
   const { sessions } = await cleo.quorate.get("/v1/sessions");
   await cleo.quorate.delete("/v1/sessions/{session}", { path: sessions.find(({ current }) => !current) });
-  await until(async () => (await storedSubscription(page)) === null, "the browser has unsubscribed");
+  await eventually(async () => (await storedSubscription(page)) === null, "the browser has unsubscribed");
   const scopes = () =>
     page.evaluate(async () => (await window.navigator.serviceWorker.getRegistrations()).map(({ scope }) => scope));
-  await until(async () => (await scopes()).join() === `${fixture.proxy.url}/`, "only the page's copy stays");
+  await eventually(async () => (await scopes()).join() === `${fixture.proxy.url}/`, "only the page's copy stays");
 });
 
 test("on a phone: rules are saved and apply to the open page, and a failure to subscribe is shown", async (t) => {
@@ -285,5 +285,5 @@ test("on a phone: rules are saved and apply to the open page, and a failure to s
     };
   });
   await (await eve.join("garden")).send("Roses");
-  await until(() => page.evaluate(() => window.shown === "Roses"), "the page notifies");
+  await eventually(() => page.evaluate(() => window.shown === "Roses"), "the page notifies");
 });

@@ -5,7 +5,8 @@
 
 import assert from "node:assert/strict";
 import { createInterface } from "node:readline";
-import { openPage, startBrowser, until } from "./browser.js";
+import { eventually } from "../../sdk/typescript/test/until.js";
+import { openPage, startBrowser } from "./browser.js";
 
 /** Longer than Linux tries to connect to a silent address. */
 const WAIT_MS_MAX = 400_000;
@@ -58,7 +59,7 @@ const actions = {
     page.on("request", () => (requestedAt = Date.now()));
     let isIdle = false;
     devTools.on("Network.dataReceived", () => (isIdle ||= Date.now() - requestedAt > IDLE_MS));
-    await until(() => isIdle, "the page is idle", WAIT_MS_MAX);
+    await eventually(() => isIdle, "the page is idle", WAIT_MS_MAX);
   },
   async send(text) {
     await composer().fill(text);
@@ -67,8 +68,10 @@ const actions = {
   },
   /** Only a message that the cluster has stored has a seq. */
   see: (text) => page.locator("[data-seq]", { hasText: text }).waitFor({ timeout: WAIT_MS_MAX }),
-  sentOverSocket: () => until(() => frames.some((frame) => JSON.parse(frame).type === "sent"), "a WebSocket has sent"),
-  sawOverSocket: (text) => until(() => frames.some((frame) => frame.includes(text)), `a WebSocket has got: ${text}`),
+  sentOverSocket: () =>
+    eventually(() => frames.some((frame) => JSON.parse(frame).type === "sent"), "a WebSocket has sent"),
+  sawOverSocket: (text) =>
+    eventually(() => frames.some((frame) => frame.includes(text)), `a WebSocket has got: ${text}`),
   async createdOverSpare() {
     assert.equal(await created.request().headerValue("cookie"), "spare=yes");
   },

@@ -2,8 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LONG } from "../../sdk/typescript/test/until.js";
-import { until } from "./browser.js";
+import { LONG, eventually } from "../../sdk/typescript/test/until.js";
 import { checkAppearance, useFixture } from "./fixture.js";
 
 const fixture = useFixture();
@@ -38,7 +37,7 @@ async function reach(locator, key = "Tab") {
 }
 const reachItem = (page, name) => reach(page.getByRole("menuitem", { name }), "ArrowDown");
 const hasFocus = (locator) =>
-  until(() => locator.evaluate((one) => one === document.activeElement), `${locator} has the focus`);
+  eventually(() => locator.evaluate((one) => one === document.activeElement), `${locator} has the focus`);
 
 test("a report goes from a member to a moderator to a ban, by keyboard, at 360 pixels, in Chinese", async (t) => {
   const [owner, moderator, member, spammer] = await Promise.all(
@@ -90,7 +89,10 @@ test("a report goes from a member to a moderator to a ban, by keyboard, at 360 p
   const reason = banned.getByText('你已被禁止进入这个聊天室。原因：规则 2: "不许发广告"', { exact: true });
   await reason.waitFor();
   await checkAppearance(banned, "banned");
-  await until(async () => (await reporter.getByText("此消息已删除。").count()) === 3, "both messages and the preview");
+  await eventually(
+    async () => (await reporter.getByText("此消息已删除。").count()) === 3,
+    "both messages and the preview",
+  );
   const { value: ban } = await room.bans().next();
   assert.ok(Math.abs(Date.parse(ban.until) - Date.parse(ban.at) - DAY_MS) < 60_000);
 
@@ -190,12 +192,12 @@ test("an owner gives roles, removes people, changes the room and deletes it", as
     [send, join, slow_ms, retention],
     ["moderators", "open", 9000, { age_ms: 30 * DAY_MS, messages: 1000 }],
   );
-  await until(() => room.summary.hide_history, "the history is hidden");
+  await eventually(() => room.summary.hide_history, "the history is hidden");
   await panel.getByLabel("What can new members read?").selectOption("All messages");
   await panel.getByText("the present members can read all earlier messages too").waitFor();
   await panel.getByLabel("Keep messages for").selectOption("No limit");
   await button(panel, "Save").click();
-  await until(() => room.summary.retention && !room.summary.retention.age_ms, "only the count limits the room");
+  await eventually(() => room.summary.retention && !room.summary.retention.age_ms, "only the count limits the room");
   assert.equal(room.summary.hide_history, undefined);
 
   await button(panel, "Delete the room").click();
@@ -276,7 +278,7 @@ test("messages are pinned, quoted, linked and answered with any emoji, and a lon
   await pins.getByText("Note 61, corrected.").waitFor();
   await checkAppearance(page, "pins");
   await button(pins.filter({ hasText: "As I said" }), "取消置顶").click();
-  await until(async () => (await pins.count()) === 1, "one pin is left");
+  await eventually(async () => (await pins.count()) === 1, "one pin is left");
   await pins.getByRole("link", { name: "在对话中查看" }).click();
   await hasFocus(message(page, "Note 61, corrected."));
 });

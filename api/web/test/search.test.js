@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LONG } from "../../sdk/typescript/test/until.js";
-import { until } from "./browser.js";
+import { LONG, eventually } from "../../sdk/typescript/test/until.js";
 import { PHONE, checkAppearance, useFixture } from "./fixture.js";
 
 const fixture = useFixture();
 
 const shows = (page, count) =>
   page.getByText(count === 0 ? "Nothing found" : new RegExp(`^${count} message`)).waitFor();
-const indexed = (chat, words) => until(async () => (await chat.search(words)).results.length > 0, "it is indexed");
+const indexed = (chat, words) => eventually(async () => (await chat.search(words)).results.length > 0, "it is indexed");
 
 const isInView = (item) => {
   const { x, y, width, height } = item.getBoundingClientRect();
@@ -18,7 +17,7 @@ const isInView = (item) => {
 /** Waits until the message with this text has the focus and is in view. */
 async function isAt(page, text) {
   const target = page.locator(".is-target:focus").filter({ hasText: text });
-  await until(() => target.evaluate(isInView), "it is in view");
+  await eventually(() => target.evaluate(isInView), "it is in view");
 }
 
 test("by keyboard: search, jump to an old message and into a thread, and come back", LONG, async (t) => {
@@ -53,7 +52,7 @@ test("by keyboard: search, jump to an old message and into a thread, and come ba
     .getByRole("navigation")
     .getByRole("link", { name: /Tea House/ })
     .press("Enter");
-  await until(() => page.getByRole("main").getByText("cup 79").evaluate(isInView), "the newest is in view");
+  await eventually(() => page.getByRole("main").getByText("cup 79").evaluate(isInView), "the newest is in view");
   await page.goBack();
   await field.fill("sencha");
   await page

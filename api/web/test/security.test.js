@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { totpCode } from "../../sdk/typescript/test/totp.js";
-import { openPage, startBrowser, until } from "./browser.js";
+import { eventually } from "../../sdk/typescript/test/until.js";
+import { openPage, startBrowser } from "./browser.js";
 import { Chat, startCluster } from "./client.js";
 import { PHONE, checkAppearance, signIn } from "./fixture.js";
 import { startPageProxy } from "./page-proxy.js";
@@ -223,7 +224,7 @@ test("on a phone, a user adds an authenticator app, ends a session and changes t
   await page.getByText("剩余 10 个").waitFor();
   await checkAppearance(page, "security-phone");
   await click(page, "结束: <b>tablet</b>");
-  await until(() => other.status === "signed-out", "the other session has ended");
+  await eventually(() => other.status === "signed-out", "the other session has ended");
 
   await click(page, "修改密码");
   await page.getByLabel("旧密码").fill("a guess");

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { LONG } from "../../sdk/typescript/test/until.js";
-import { openTab, until } from "./browser.js";
+import { LONG, eventually } from "../../sdk/typescript/test/until.js";
+import { openTab } from "./browser.js";
 import { useFixture } from "./fixture.js";
 
 const composer = (tab) => tab.locator("main .qr-composer textarea");
@@ -38,7 +38,7 @@ describe("ten tabs over HTTP/1.1", LONG, () => {
         written.push(`${word} ${index}`);
         await composer(tab).fill(written.at(-1));
         await composer(tab).press("Enter");
-        await until(async () => (await stored()).includes(written.at(-1)), `"${written.at(-1)}" is stored`);
+        await eventually(async () => (await stored()).includes(written.at(-1)), `"${written.at(-1)}" is stored`);
       }
     };
     const stored = async () => {
@@ -49,7 +49,7 @@ describe("ten tabs over HTTP/1.1", LONG, () => {
       for (const [index, tab] of tabs.entries()) {
         const isSettled = async () =>
           (await textsOf(tab)).length >= written.length && (await tab.locator(".is-pending, .is-failed").count()) === 0;
-        await until(isSettled, `tab ${index} shows all up to "${written.at(-1)}"`);
+        await eventually(isSettled, `tab ${index} shows all up to "${written.at(-1)}"`);
         assert.deepEqual(await textsOf(tab), written);
       }
       assert.deepEqual(await stored(), written);
@@ -64,7 +64,7 @@ describe("ten tabs over HTTP/1.1", LONG, () => {
     assert.equal(await cluster.leader(), leader);
     const killed = new Promise((done) => ann.on("message", ({ text }) => text.startsWith("During") && done()));
     await Promise.all([killed.then(() => cluster.kill(leader)), ...tabs.map((tab) => tab.keyboard.press("Enter"))]);
-    await until(async () => (await stored()).length >= 20, "the new leader stores the rest");
+    await eventually(async () => (await stored()).length >= 20, "the new leader stores the rest");
     const during = (await stored()).slice(10);
     assert.deepEqual(
       during.toSorted(),

@@ -2,8 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LONG } from "../../sdk/typescript/test/until.js";
-import { until } from "./browser.js";
+import { LONG, eventually } from "../../sdk/typescript/test/until.js";
 import { useFixture } from "./fixture.js";
 
 const fixture = useFixture();
@@ -26,7 +25,10 @@ async function openTabs(t, user, count) {
     await Promise.all(window.tabs.map((chat) => chat.resume()));
   }, count);
   const all = (holds, argument) =>
-    until(() => page.evaluate(`window.tabs.every((chat) => (${holds})(chat, ${JSON.stringify(argument)}))`), holds);
+    eventually(
+      () => page.evaluate(`window.tabs.every((chat) => (${holds})(chat, ${JSON.stringify(argument)}))`),
+      holds,
+    );
   /** Sends from each chat in turn, and waits until each has heard all of it once. */
   const talk = async () => {
     await all((chat) => chat.status === "online");
@@ -79,10 +81,10 @@ test("ten tabs work after their node has died while their WebSockets were openin
     // This makes each chat connect again.
     window.tabs.forEach((chat) => chat.watchPresence(["flo"]));
   });
-  await until(() => page.evaluate(() => window.sockets.length >= 7), "the sockets are opening");
+  await eventually(() => page.evaluate(() => window.sockets.length >= 7), "the sockets are opening");
   fixture.proxy.fail((response) => response.destroy());
   fixture.proxy.holdsSockets = false;
-  await until(() => page.evaluate(() => window.sockets.every((one) => one.readyState === one.CLOSED)), "all fail");
+  await eventually(() => page.evaluate(() => window.sockets.every((one) => one.readyState === one.CLOSED)), "all fail");
   fixture.proxy.fail();
   await talk();
 });

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LONG } from "../../sdk/typescript/test/until.js";
-import { until } from "./browser.js";
+import { LONG, eventually } from "../../sdk/typescript/test/until.js";
 import { checkAppearance, useFixture } from "./fixture.js";
 
 const fixture = useFixture();
@@ -38,11 +37,11 @@ const isInView = (item) => {
   const { x, y, width, height } = item.getBoundingClientRect();
   return item.contains(document.elementFromPoint(x + width / 2, y + height / 2));
 };
-const sees = (locator) => until(() => locator.evaluate(isInView), `${locator} is in view`);
+const sees = (locator) => eventually(() => locator.evaluate(isInView), `${locator} is in view`);
 
 /** Scrolls in one direction until the text is in the list. */
 const scrollTo = (area, text, direction) =>
-  until(async () => {
+  eventually(async () => {
     await area.locator(".qr-scroll-area").evaluate((box, by) => box.scrollBy(0, by * 2000), direction);
     return (await textIn(area, text).count()) > 0;
   }, `${text} is loaded`);
@@ -79,7 +78,7 @@ test("a room opens at its first unread message, also if replies follow that mess
   const page = await open();
   await sees(page.locator(".is-first-new").filter({ hasText: "news 1\n" }).locator(".qr-new"));
   const room = reader.room("apart");
-  await until(() => room.summary.read > 201, "the messages in view are read");
+  await eventually(() => room.summary.read > 201, "the messages in view are read");
   assert.ok(room.unread > 10);
 });
 
@@ -101,14 +100,14 @@ test("a thread opens at its first unread reply, and only the replies in view bec
     await page.evaluate((seq) => (window.location.hash = `#/room/long/${seq}`), thread);
     await panel.getByText(`${count} replies follow`).waitFor();
     await sees(panel.locator(`.is-first-new[data-seq="${thread + read + 1}"] .qr-new`));
-    await until(async () => (await state(thread)).read > thread + read, "the replies in view are read");
+    await eventually(async () => (await state(thread)).read > thread + read, "the replies in view are read");
     const { unread, mentions } = await state(thread);
     assert.ok(unread > count - read - 20, `${unread} are unread`);
     assert.equal(mentions, 1);
 
     await panel.getByRole("button", { name: "To the newest message" }).click();
     await sees(textIn(panel, `answer ${count}\n.`));
-    await until(async () => (await state(thread)).unread === 0, "all is read");
+    await eventually(async () => (await state(thread)).unread === 0, "all is read");
   }
   await scrollTo(panel, "answer 1\n.", -1);
   const seqs = await panel.locator("li").evaluateAll((all) => all.map((one) => Number(one.dataset.seq)));
@@ -150,8 +149,8 @@ test("the threads that make the badge come first and are marked, and the list ha
   assert.equal(await panel.getByRole("button", { name: "Show more" }).count(), 0);
 
   await panel.getByRole("button", { name: "Mark all as read" }).click();
-  await until(async () => (await marks(panel)).length + (await marks(main)).length === 0, "no mark is left");
-  await until(() => reader.threadUnread + reader.threadMentions === 0, "the other device agrees");
+  await eventually(async () => (await marks(panel)).length + (await marks(main)).length === 0, "no mark is left");
+  await eventually(() => reader.threadUnread + reader.threadMentions === 0, "the other device agrees");
 });
 
 test("the list and an open thread show what changes on another device", async (t) => {
@@ -184,7 +183,7 @@ test("before the first reply, the page offers both to follow and to unfollow", a
   await textIn(panelOf(page), "Follow").click();
   await page.getByText("You follow this thread.").waitFor();
   await answer(1, 1);
-  await until(async () => (await buttons()).join() === "Unfollow", "the state is known");
+  await eventually(async () => (await buttons()).join() === "Unfollow", "the state is known");
 });
 
 test("a first message that retention has removed does not look like that of an erased user", LONG, async (t) => {
@@ -194,7 +193,7 @@ test("a first message that retention has removed does not look like that of an e
   await answer(root, 1);
   await answer(root, 3);
   await writer.quorate.patch("/v1/rooms/{room}", { path: { room: "kept" }, body: { retention: { messages: 3 } } });
-  await until(async () => (await state(1)).replies === 3, "retention has run", 120_000);
+  await eventually(async () => (await state(1)).replies === 3, "retention has run", 120_000);
   const page = await open();
   await page.getByRole("main").getByRole("link", { name: "Only replies in threads are left." }).click();
   const expired = "The first message is not available.";
@@ -221,10 +220,10 @@ test("a member beyond the first 500 is mentioned, and many blocked people are sh
   await page.locator(".qr-composer textarea").fill("@hall-w");
   await page.getByRole("option", { name: "hall-writer" }).click();
   await page.keyboard.press("Enter");
-  await until(() => writer.room("hall").mentions === 1, "the writer is mentioned");
+  await eventually(() => writer.room("hall").mentions === 1, "the writer is mentioned");
 
   await page.getByRole("button", { name: "Settings" }).click();
   await page.getByText("Blocked people").click();
   await page.getByRole("button", { name: "Show 1 more" }).click();
-  await until(async () => (await page.getByRole("button", { name: "Unblock" }).count()) === 61, "all are shown");
+  await eventually(async () => (await page.getByRole("button", { name: "Unblock" }).count()) === 61, "all are shown");
 });

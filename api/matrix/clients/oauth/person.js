@@ -3,7 +3,8 @@
 //   node person.js LINK [REDIRECT_URI [USER PASSWORD CODE]]     without a user, through the company's login
 
 import assert from "node:assert/strict";
-import { openPage, startBrowser, until } from "../../../web/test/browser.js";
+import { eventually } from "../../../sdk/typescript/test/until.js";
+import { openPage, startBrowser } from "../../../web/test/browser.js";
 
 const [link, redirectUri, user, password, code] = process.argv.slice(2);
 const browser = await startBrowser();
@@ -44,6 +45,6 @@ async function consent() {
   await devtools.send("Page.enable");
   await page.route(`${redirectUri}*`, (route) => route.fulfill({ body: "the app" }));
   await page.getByRole("button", { name: "Allow" }).click({ noWaitAfter: true });
-  await until(() => callback?.startsWith(redirectUri), "the way back to the app");
+  await eventually(() => callback?.startsWith(redirectUri), "the way back to the app");
   return callback;
 }

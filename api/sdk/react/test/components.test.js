@@ -2,9 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "../../../web/test/browser.js";
 import { PHONE, checkAppearance, hold } from "../../../web/test/fixture.js";
-import { LONG } from "../../typescript/test/until.js";
+import { LONG, eventually } from "../../typescript/test/until.js";
 import { useApp } from "./app.js";
 import { testCalls } from "./calls.js";
 import { testDrafts } from "./drafts.js";
@@ -168,7 +167,7 @@ test("Markdown with scripts, javascript: links and pictures from elsewhere stays
     await room.send({ text, attributes: MARKDOWN });
   }
   const shown = page.locator(".qr-text");
-  await until(async () => (await shown.count()) === texts.length, "all messages are shown");
+  await eventually(async () => (await shown.count()) === texts.length, "all messages are shown");
   for (let folded = 3; folded > 0; folded -= 1) {
     await button(page, "Show all").first().click();
   }
@@ -287,7 +286,7 @@ test("in a room with many unread messages, the list follows an own message and i
     await page.locator(".is-sent", { hasText: text }).waitFor();
   };
   await answer("first answer");
-  await until(async () => (await below()) <= 1, "the list is at its end");
+  await eventually(async () => (await below()) <= 1, "the list is at its end");
 
   await box.evaluate(
     (element) =>
@@ -345,7 +344,7 @@ test("the provider closes the chats that it has connected, and connects again in
   await page.getByText("You: Hello").waitFor();
   await button(page, "Close").click();
   await page.getByText("The chat is not connected.").waitFor();
-  await until(() => feeds.size === 0, "all chats are closed");
+  await eventually(() => feeds.size === 0, "all chats are closed");
   await button(page, "Try again").click();
   await page.getByText("You: Hello").waitFor();
 });
@@ -375,7 +374,7 @@ for (const [user, what, send] of [
     await (await page.evaluateHandle(() => window.chat.rooms[0])).evaluate(send);
     assert.equal(await asks(), true);
     release();
-    await until(async () => !(await asks()), "the message is sent");
+    await eventually(async () => !(await asks()), "the message is sent");
   });
 }
 
@@ -405,13 +404,13 @@ test(`the list follows ${ROOMS} rooms over one connection, and opens one`, LONG,
   const page = await app.open(t, "inbox", "gus");
   const streams = await openFeeds(page);
   const items = page.getByRole("navigation").getByRole("button");
-  await until(async () => (await items.count()) === ROOMS, "all rooms are in the list");
+  await eventually(async () => (await items.count()) === ROOMS, "all rooms are in the list");
   const requests = [];
   page.on("request", (request) => requests.push(request.url()));
   await Promise.all(rooms.map((room) => room.send("Your tea is ready.")));
   const badges = items.getByRole("img", { name: "1 unread message" });
-  await until(async () => (await badges.count()) === ROOMS, "each room has an unread message");
-  await until(() => streams.size === 1, "one connection is open");
+  await eventually(async () => (await badges.count()) === ROOMS, "each room has an unread message");
+  await eventually(() => streams.size === 1, "one connection is open");
   assert.deepEqual(
     requests.filter((url) => url.includes("order-")),
     [],
@@ -422,7 +421,7 @@ test(`the list follows ${ROOMS} rooms over one connection, and opens one`, LONG,
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("Enter");
   await page.getByRole("region").getByText("Your tea is ready.").waitFor();
-  await until(async () => (await badges.count()) === ROOMS - 1, "the open room is read");
+  await eventually(async () => (await badges.count()) === ROOMS - 1, "the open room is read");
   await checkAppearance(page, "inbox");
 });
 

@@ -1,56 +1,35 @@
-// Starts real nodes on loopback. QUORATE_BIN is the path of the binary.
+// Starts nodes and other servers on loopback, for all tests in JavaScript. QUORATE_BIN is the path of the binary.
 
 import { spawn } from "node:child_process";
-import { openSync, writeFileSync } from "node:fs";
-import { mkdtemp, readFile, rm } from "node:fs/promises";
-import { createServer } from "node:net";
+import { once } from "node:events";
+import { closeSync, openSync } from "node:fs";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import http from "node:http";
+import https from "node:https";
+import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import { dirname, join, resolve } from "node:path";
 import { Quorate } from "../dist/index.js";
+import { eventually } from "./until.js";
 
 export const ROOT_TOKEN = "root-token-of-the-tests-0123456789abcdef";
-/** A generous limit, exceeded only if something is broken. */
-const READY_MS_MAX = 30_000;
-
-/** The maximum number of start attempts. Another process may take a port before a node binds it. */
-const STARTS_MAX = 5;
-
-// By default these signals end the process without the `exit` event, whose handler kills the nodes.
-for (const signal of ["SIGINT", "SIGTERM"]) {
-  process.once(signal, (_, number) => process.exit(128 + number));
-}
+const LOG_CHARACTERS_SHOWN = 4000;
 
 /**
  * Starts a cluster with authentication on. `settings` are flags for `quorate serve`, and `files` are written to the
  * nodes' working directory.
  */
-export async function startCluster(options) {
-  for (let starts = 1; ; starts += 1) {
-    try {
-      return await start(options);
-    } catch (error) {
-      if (starts === STARTS_MAX || !/address already in use/i.test(error.message)) {
-        throw error;
-      }
-    }
-  }
-}
-
-async function start({ nodes = 3, settings = [], files = {} } = {}) {
-  if (!process.env.QUORATE_BIN) {
-    throw new Error("QUORATE_BIN: set it to the path of the `quorate` binary");
-  }
-  const program = resolve(process.env.QUORATE_BIN);
+export async function startCluster({ nodes = 3, settings = [], files = {} } = {}) {
   const directory = await mkdtemp(join(tmpdir(), "quorate-client-"));
   for (const [name, content] of Object.entries({ "root-token": ROOT_TOKEN, ...files })) {
-    writeFileSync(join(directory, name), content, { mode: 0o600 });
+    await writeFile(join(directory, name), content, { mode: 0o600 });
   }
-  const ports = await freePorts(2 * nodes);
-  const ids = ports.slice(nodes).map((_, index) => index + 1);
-  const urls = ids.map((id) => `http://127.0.0.1:${ports[id - 1]}`);
-  const members = ids.map((id) => `${id}=127.0.0.1:${ports[nodes + id - 1]}=${urls[id - 1]}`).join(",");
-  const processes = new Map();
+  const ids = Array.from({ length: nodes }, (_, index) => index + 1);
+  const addresses = () => Promise.all(ids.map(async () => `127.0.0.1:${await freePort()}`));
+  const [clients, peers] = [await addresses(), await addresses()];
+  const urls = clients.map((address) => `http://${address}`);
+  const members = ids.map((id) => `${id}=${peers[id - 1]}=${urls[id - 1]}`).join(",");
+  const running = new Map();
 
   const cluster = {
     urls,
@@ -60,42 +39,15 @@ async function start({ nodes = 3, settings = [], files = {} } = {}) {
     root: new Quorate({ nodes: urls, token: ROOT_TOKEN }),
 
     start(id) {
-      const log = openSync(join(directory, `node-${id}.log`), "a");
-      const options = [
-        ["--id", id],
-        ["--data-dir", join(directory, `node-${id}`)],
-        ["--client-addr", `127.0.0.1:${ports[id - 1]}`],
-        ["--peer-addr", `127.0.0.1:${ports[nodes + id - 1]}`],
-        ["--initial-cluster", members],
-        ["--auth", "on"],
-        ["--sign-up", "open"],
-        ["--root-token-file", "root-token"],
+      const flags = [
+        ...[`--id=${id}`, `--data-dir=node-${id}`, `--initial-cluster=${members}`],
+        ...[`--client-addr=${clients[id - 1]}`, `--peer-addr=${peers[id - 1]}`],
+        ...["--auth=on", "--sign-up=open", "--root-token-file=root-token", ...settings],
       ];
-      const child = spawn(program, ["serve", ...options.flat().map(String), ...settings], {
-        cwd: directory,
-        stdio: ["ignore", log, log],
-      });
-      const ended = new Promise((end) => child.once("exit", end));
-      processes.set(id, { child, ended });
+      running.set(id, startNode(directory, id, urls[id - 1], { flags }));
     },
 
-    async ready() {
-      for (const [id, { child, ended }] of processes) {
-        const end = Date.now() + READY_MS_MAX;
-        const isReady = () =>
-          Promise.race([fetch(`${urls[id - 1]}/readyz`), ended]).then(
-            (response) => response?.ok === true,
-            () => false,
-          );
-        while (child.exitCode !== null || !(await isReady())) {
-          if (Date.now() > end || child.exitCode !== null) {
-            const log = await readFile(join(directory, `node-${id}.log`), "utf8");
-            throw new Error(`node ${id} does not become ready:\n${log.slice(-2000)}`);
-          }
-          await sleep(20);
-        }
-      }
-    },
+    ready: () => Promise.all([...running.values()].map((node) => node.ready())),
 
     /** Returns all that the nodes have printed. */
     async logs() {
@@ -105,39 +57,20 @@ async function start({ nodes = 3, settings = [], files = {} } = {}) {
 
     /** Kills a node with SIGKILL, to simulate a crash. */
     async kill(id) {
-      const { child, ended } = processes.get(id);
-      processes.delete(id);
-      child.kill("SIGKILL");
-      await ended;
+      const node = running.get(id);
+      running.delete(id);
+      await node.kill();
     },
 
     /** Returns the leader's id, and waits for one if an election is in progress. */
-    async leader() {
-      const end = Date.now() + READY_MS_MAX;
-      for (;;) {
-        const { leader } = await cluster.root.get("/v1/cluster");
-        if (leader !== undefined) {
-          return leader;
-        }
-        if (Date.now() > end) {
-          throw new Error("the nodes elect no leader");
-        }
-        await sleep(20);
-      }
-    },
+    leader: () => eventually(async () => (await cluster.root.get("/v1/cluster")).leader, "a node leads"),
 
     async stop() {
-      await Promise.all([...processes.keys()].map((id) => cluster.kill(id)));
+      await Promise.all([...running.keys()].map(cluster.kill));
       await rm(directory, { recursive: true, force: true });
     },
   };
 
-  // Kill the nodes even if the tests are interrupted.
-  process.on("exit", () => {
-    for (const { child } of processes.values()) {
-      child.kill("SIGKILL");
-    }
-  });
   try {
     ids.forEach(cluster.start);
     await cluster.ready();
@@ -148,19 +81,62 @@ async function start({ nodes = 3, settings = [], files = {} } = {}) {
   return cluster;
 }
 
-export async function freePorts(count) {
-  const servers = await Promise.all(
-    Array.from({ length: count }, async () => {
-      const server = createServer();
-      await new Promise((done) => server.listen(0, "127.0.0.1", done));
-      return server;
-    }),
-  );
-  return Promise.all(
-    servers.map(async (server) => {
-      const { port } = server.address();
-      await new Promise((done) => server.close(done));
-      return port;
-    }),
-  );
+/** Runs `quorate serve` in the directory. With TLS, `ca` is the certificate of the node's authority. */
+export function startNode(directory, id, url, { flags = [], env, ca }) {
+  if (!process.env.QUORATE_BIN) {
+    throw new Error("QUORATE_BIN: set it to the path of the `quorate` binary");
+  }
+  const command = [resolve(process.env.QUORATE_BIN), "serve", ...flags];
+  const { kill, eventually } = startProcess(command, join(directory, `node-${id}.log`), env);
+  const isReady = () =>
+    once(
+      (ca ? https : http).get(`${url}/readyz`, { ca, agent: false }).on("error", () => undefined),
+      "response",
+    ).then(
+      ([response]) => response.resume().statusCode === 200,
+      () => false,
+    );
+  return { kill, ready: () => eventually(isReady, `node ${id} is ready`) };
+}
+
+/** Runs a program in the folder of its log. The kernel kills it when this process ends, also after SIGKILL. */
+export function startProcess(command, log, env) {
+  const output = openSync(log, "a");
+  const options = { cwd: dirname(log), env, stdio: ["ignore", output, output] };
+  const child = spawn("setpriv", ["--pdeathsig=KILL", "--", ...command], options);
+  closeSync(output);
+  const ended = once(child, "exit");
+  return {
+    async kill() {
+      child.kill("SIGKILL");
+      await ended;
+    },
+
+    /** Like `eventually`, but fails at once if the program ends. A failure shows the log. */
+    async eventually(condition, what) {
+      const holds = () => {
+        if (child.exitCode !== null || child.signalCode !== null) {
+          throw new Error(`the program has ended, and not: ${what}`);
+        }
+        return condition();
+      };
+      return eventually(holds, what).catch(async ({ message }) => {
+        throw new Error(`${message}\n${(await readFile(log, "utf8")).slice(-LOG_CHARACTERS_SHOWN)}`);
+      });
+    },
+  };
+}
+
+/** Reserves a port until this process ends. A server that sets SO_REUSEADDR can listen on it, also repeatedly. */
+export async function freePort() {
+  // A connection keeps the port after its listener has closed. Linux gives it to nobody who asks for port 0.
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address();
+  const client = connect(port, "127.0.0.1");
+  const [accepted] = await once(server, "connection");
+  server.close();
+  client.unref();
+  accepted.unref();
+  return port;
 }

@@ -1,7 +1,7 @@
 import { createDecipheriv, createECDH, hkdfSync, randomBytes } from "node:crypto";
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
-import { setTimeout as sleep } from "node:timers/promises";
+import { eventually } from "./until.js";
 
 /**
  * Starts a webhook receiver at `url` and a fake push service for `subscription`, on loopback. `next()` returns the next
@@ -39,11 +39,6 @@ export async function startEndpoint(t) {
       expirationTime: null,
       keys: { p256dh: own.toString("base64url"), auth: auth.toString("base64url") },
     },
-    async next() {
-      while (received.length === 0) {
-        await sleep(20, undefined, { signal: t.signal });
-      }
-      return received.shift();
-    },
+    next: () => eventually(() => received.shift(), "a request arrives"),
   };
 }

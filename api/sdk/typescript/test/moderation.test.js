@@ -4,8 +4,8 @@ import { buffer } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { Bus, Quorate, WebhookError, verifyCheck } from "../dist/index.js";
 import { startCluster } from "./cluster.js";
-import { all, eventually, newName } from "./service.js";
-import { until } from "./until.js";
+import { all, newName } from "./service.js";
+import { eventually, until } from "./until.js";
 import { newUser } from "./users.js";
 
 const LIMIT = { timeout: 60_000 };
@@ -244,7 +244,7 @@ test("a deleted file becomes removed in the room, its thread and its summary", L
 
   await bob.files.delete(files[0].id);
   const copies = () => [owned.messages[0], thread.root, thread.messages[0], owned.summary.last_message];
-  await eventually(t, () => copies().every((message) => message.files[0].removed));
+  await eventually(() => copies().every((message) => message.files[0].removed));
   assert.deepEqual(owned.messages[0].files[1], files[1]);
   await assert.rejects(bob.files.download(files[0].id), { code: "not_found" });
 });
@@ -260,7 +260,7 @@ test("an erasure removes the user's name from loaded messages and profiles", LIM
   await until(ann, () => ann.person(id));
 
   await admin.erase(user);
-  await eventually(t, async () => (await all(admin.erasures())).some((one) => one.id === id && one.done_at));
+  await eventually(async () => (await all(admin.erasures())).some((one) => one.id === id && one.done_at));
   await until(owned, () => !JSON.stringify(owned.messages).includes(`"${user}"`));
   assert.deepEqual(
     owned.messages.map(({ sender, text }) => `${sender}: ${text}`),

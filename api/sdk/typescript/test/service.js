@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { Bus } from "../dist/index.js";
 
 let names = 0;
@@ -31,13 +30,6 @@ export async function newRoom({ quorate }) {
       body: { messages: texts.map((text) => ({ text })) },
     });
   return { room, send };
-}
-
-/** Polls until the condition holds or the test times out. */
-export async function eventually(t, condition) {
-  while (!(await condition())) {
-    await sleep(10, undefined, { signal: t.signal });
-  }
 }
 
 /** Returns the next value of an async iterator that matches, without closing the iterator. */

@@ -8,8 +8,8 @@ import { after, before, test } from "node:test";
 import { applyDelta, applyEdit } from "../dist/chat/message.js";
 import { Quorate } from "../dist/index.js";
 import { startCluster } from "./cluster.js";
-import { eventually } from "./service.js";
 import { IS_LONG, LONG, until } from "./until.js";
+import { eventually } from "./until.js";
 import { newUser } from "./users.js";
 
 const SLOW = { timeout: 60_000 };
@@ -94,7 +94,7 @@ test("a failed answer stays unfinished, and its repeat is not mixed with it", SL
   const tokens = newTokens(t);
   const written = room.stream(tokens, { client_id: "answer" });
   tokens.write("Green tea");
-  await eventually(t, () => appended().length >= 2 || !room.messages[0].streaming);
+  await eventually(() => appended().length >= 2 || !room.messages[0].streaming);
   tokens.end();
   assert.deepEqual([(await written).text, (await ended(room)).text], ["Green tea", "Green tea"]);
   assert.equal(appended().join(""), "");

@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from "node:timers/promises";
+
 /** A generous limit, exceeded only if something is broken. */
 const WAIT_MS_MAX = 30_000;
 
@@ -29,13 +31,19 @@ export async function until(store, condition) {
   }
 }
 
-/** Polls until `condition` returns true. */
-export async function eventually(condition, what) {
-  const end = Date.now() + 30_000;
-  while (!(await condition())) {
-    if (Date.now() > end) {
-      throw new Error(`not within 30 s: ${what}`);
+/** Polls until the condition returns a truthy value, and returns it. */
+export async function eventually(condition, what = String(condition), waitMs = WAIT_MS_MAX) {
+  const began = Date.now();
+  for (;;) {
+    const found = await condition();
+    if (found) {
+      return found;
     }
-    await new Promise((done) => setTimeout(done, 50));
+    const waitedMs = Date.now() - began;
+    if (waitedMs > waitMs) {
+      throw new Error(`not within ${waitMs} ms: ${what}`);
+    }
+    // A short wait ends soon, and a long one costs little CPU time.
+    await sleep(Math.min(50, 10 + waitedMs / 10));
   }
 }

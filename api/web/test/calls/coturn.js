@@ -1,28 +1,19 @@
 // Runs coturn on loopback, and asks it for permissions (RFC 8656). A permission sends nothing to its address.
 
-import { spawn } from "node:child_process";
 import { createHash, createHmac, randomBytes } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { connect, createServer, isIPv4 } from "node:net";
+import { connect, isIPv4 } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { until } from "../browser.js";
+import { startProcess } from "../client.js";
 
 export const SECRET = "0123456789abcdef0123456789abcdef";
 export const SHIPPED = await readFile(
   new URL("../../../../cluster-scripts/deploy/turnserver.conf", import.meta.url),
   "utf8",
 );
-
-export async function freePort() {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address();
-  await once(server.close(), "close");
-  return port;
-}
 
 /** Starts coturn with this configuration, but with its listeners and relays on loopback. Returns how to kill it. */
 export async function startCoturn(t, port, configuration, args = []) {
@@ -33,17 +24,12 @@ export async function startCoturn(t, port, configuration, args = []) {
   );
   const loopback = ["--listening-ip=127.0.0.1", `--listening-port=${port}`, "--relay-ip=127.0.0.1", "--relay-ip=::1"];
   const files = ["-c", join(folder, "turnserver.conf"), "--pidfile=", `--db=${join(folder, "db")}`];
-  const child = spawn("turnserver", [...files, ...loopback, "--relay-threads=0", ...args], { stdio: "ignore" });
-  await once(child, "spawn").catch(() => {
-    throw new Error("turnserver was not found: run cluster-scripts/install-deps --tests");
-  });
-  const exited = once(child, "exit");
+  const command = ["turnserver", ...files, ...loopback, "--relay-threads=0", ...args];
+  const coturn = startProcess(command, join(folder, "log"));
   const kill = async () => {
-    child.kill("SIGKILL");
-    await exited;
+    await coturn.kill();
     await rm(folder, { recursive: true, force: true });
   };
-  process.once("exit", () => child.kill("SIGKILL"));
   t.after(kill);
   const isListening = () => {
     const socket = connect(port, "127.0.0.1");
@@ -52,7 +38,7 @@ export async function startCoturn(t, port, configuration, args = []) {
       () => false,
     );
   };
-  await until(isListening, "coturn listens");
+  await coturn.eventually(isListening, "coturn listens");
   return kill;
 }
 

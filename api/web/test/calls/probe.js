@@ -1,6 +1,6 @@
 // Observes the WebRTC connections and the captured tracks of a page.
 
-import { until } from "../browser.js";
+import { eventually } from "../../../sdk/typescript/test/until.js";
 
 /** Runs in the page before its scripts. It keeps the media on loopback, and the video small. */
 export function installProbe({ size = { width: 160, height: 90, frameRate: 5 } } = {}) {
@@ -119,12 +119,12 @@ export async function mediaFlows(pages, { video = false } = {}) {
   const seen = pages.map(() => ({}));
   const flows = async (page, number) => {
     const read = async () => (seen[number].last = await statsOf(page));
-    await until(async () => (await read()).length === pages.length - 1, "a connection to each other");
+    await eventually(async () => (await read()).length === pages.length - 1, "a connection to each other");
     const before = (seen[number].before = seen[number].last);
     const hasGrown = ({ energy, frames }, index) =>
       energy > before[index].energy + SILENCE && (!video || frames > before[index].frames + 2);
     const allHaveGrown = (stats) => stats.length === before.length && stats.every(hasGrown);
-    await until(async () => allHaveGrown(await read()), "sound and pictures arrive");
+    await eventually(async () => allHaveGrown(await read()), "sound and pictures arrive");
     seen[number].flows = true;
   };
   try {
@@ -139,7 +139,7 @@ export async function mediaFlows(pages, { video = false } = {}) {
 /** Waits until the page's only connection has been silent for longer than the pause between two beeps. */
 export async function staysSilent(page) {
   let [since] = await statsOf(page);
-  await until(async () => {
+  await eventually(async () => {
     const [now] = await statsOf(page);
     since = now.energy > since.energy + SILENCE ? now : since;
     return now.seconds > since.seconds + 1.5;

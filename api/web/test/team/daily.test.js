@@ -2,8 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { LONG } from "../../../sdk/typescript/test/until.js";
-import { until } from "../browser.js";
+import { LONG, eventually } from "../../../sdk/typescript/test/until.js";
 import { PHONE, checkAppearance, useFixture } from "../fixture.js";
 
 const button = (page, name) => page.getByRole("button", { name, exact: true });
@@ -53,7 +52,7 @@ describe("the daily things", LONG, () => {
     await page.locator(".qr-cards strong").getByText("evening").waitFor();
     await button(page, "Send now").click();
     await page.getByText("No message is scheduled").waitFor();
-    await until(() => room.summary.last_message?.text === "Good **evening**", "it arrives");
+    await eventually(() => room.summary.last_message?.text === "Good **evening**", "it arrives");
     assert.equal(room.summary.last_message.attributes.format, "markdown");
   });
 

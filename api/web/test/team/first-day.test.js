@@ -2,8 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { LONG } from "../../../sdk/typescript/test/until.js";
-import { until } from "../browser.js";
+import { LONG, eventually } from "../../../sdk/typescript/test/until.js";
 import { PHONE, checkAppearance, signIn, useFixture } from "../fixture.js";
 
 const button = (page, name) => page.getByRole("button", { name, exact: true });
@@ -84,7 +83,7 @@ describe("a team's first day", LONG, () => {
     const direct = await bob.direct("bobbie");
     const page = await fixture.open(t, bob, "#/room/art");
     const entries = page.locator(".sidebar :is(h2, .qr-title)");
-    const lists = (expected) => until(async () => (await entries.allTextContents()).join() === expected, expected);
+    const lists = (expected) => eventually(async () => (await entries.allTextContents()).join() === expected, expected);
     await zoo.send("Newest");
     await page.getByRole("link", { name: "Newest" }).waitFor();
     await lists("Rooms,art,zoo,Direct messages,bobbie");
@@ -123,7 +122,7 @@ describe("a team's first day", LONG, () => {
     const closed = await dee.create({ room: "closed", kind: "public" });
     await closed.ban("eli");
     await closed.send("Another ladder");
-    await until(async () => (await dee.search("ladder")).results.length === 2, "it is indexed");
+    await eventually(async () => (await dee.search("ladder")).results.length === 2, "it is indexed");
     const page = await fixture.open(t, eli, "#/search?q=ladder");
     await page.getByText("1 message is shown.").waitFor();
     await page.getByLabel("Find rooms and people").fill("news");
@@ -153,7 +152,7 @@ describe("a team's first day", LONG, () => {
     await page.keyboard.press("Escape");
     await page.getByRole("textbox", { name: "Topic" }).fill(" ");
     await button(page, "Save").click();
-    await until(() => JSON.stringify(room.summary.attributes) === '{"order":7}', "only the topic is gone");
+    await eventually(() => JSON.stringify(room.summary.attributes) === '{"order":7}', "only the topic is gone");
   });
 
   test("a profile card shows a status until its end, and leads to a direct room", async (t) => {

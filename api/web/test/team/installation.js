@@ -1,50 +1,40 @@
 // Sets up three nodes on loopback as an operator does, with `quorate init` and `quorate join`.
 
-import { execFile, spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
+import { execFile } from "node:child_process";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { until } from "../browser.js";
-import { freePorts } from "../client.js";
+import { eventually } from "../../../sdk/typescript/test/until.js";
+import { freePort, startNode } from "../client.js";
 
 /** The nodes end with the test `t`. They may connect to servers on loopback. */
 export async function install(t) {
   const program = resolve(process.env.QUORATE_BIN);
   const directory = await mkdtemp(join(tmpdir(), "quorate-team-"));
-  const ports = await freePorts(6);
+  const ports = new Map();
   const nodes = new Map();
-  const options = (id) => ({ cwd: directory, env: id ? { QUORATE_CONFIG: `${id}/quorate.toml` } : {} });
-  const run = async (id, ...args) => (await promisify(execFile)(program, args, options(id))).stdout;
+  const envOf = (id) => (id ? { QUORATE_CONFIG: `${id}/quorate.toml` } : {});
+  const run = async (id, ...args) =>
+    (await promisify(execFile)(program, args, { cwd: directory, env: envOf(id) })).stdout;
   const status = async (id) => JSON.parse(await run(id, "status", "--output=json"));
 
   async function setUp(id, ...args) {
-    const machine = [
-      `--dir=${id}`,
-      "--address=127.0.0.1",
-      `--client-port=${ports.pop()}`,
-      `--peer-port=${ports.pop()}`,
-    ];
-    const printed = await run(undefined, ...args, ...machine);
+    ports.set(id, await freePort());
+    const addresses = ["--address=127.0.0.1", `--client-port=${ports.get(id)}`, `--peer-port=${await freePort()}`];
+    const printed = await run(undefined, ...args, `--dir=${id}`, ...addresses);
     await start(id);
     return printed;
   }
 
   async function start(id) {
-    const child = spawn(program, ["serve"], { ...options(id), stdio: "ignore" });
-    nodes.set(id, { child, ended: once(child, "exit") });
-    await run(id, "room", "list");
+    const ca = await readFile(join(directory, `${id}/keys/ca.crt`));
+    nodes.set(id, startNode(directory, id, `https://127.0.0.1:${ports.get(id)}`, { env: envOf(id), ca }));
+    await nodes.get(id).ready();
   }
 
-  async function kill(id) {
-    nodes.get(id).child.kill("SIGKILL");
-    await nodes.get(id).ended;
-  }
-
-  process.on("exit", () => nodes.forEach(({ child }) => child.kill("SIGKILL")));
   t.after(async () => {
-    await Promise.all([...nodes.keys()].map(kill));
+    await Promise.all([...nodes.values()].map((node) => node.kill()));
     await rm(directory, { recursive: true, force: true });
   });
 
@@ -53,7 +43,7 @@ export async function install(t) {
     await setUp(index + 2, "join", token);
   }
   const voters = async () => (await status(1)).nodes.filter(({ role }) => role === "voter");
-  await until(async () => (await voters()).length === 3, "all nodes vote");
+  await eventually(async () => (await voters()).length === 3, "all nodes vote");
 
   return {
     directory,
@@ -64,7 +54,7 @@ export async function install(t) {
     /** Kills the leader with SIGKILL, and starts it again after `work`. */
     async withoutLeader(work) {
       const { leader } = await status(1);
-      await kill(leader);
+      await nodes.get(leader).kill();
       await work();
       await start(leader);
     },

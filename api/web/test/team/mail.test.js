@@ -3,8 +3,7 @@
 import assert from "node:assert/strict";
 import { readFile, readdir } from "node:fs/promises";
 import { describe, test } from "node:test";
-import { LONG } from "../../../sdk/typescript/test/until.js";
-import { until } from "../browser.js";
+import { LONG, eventually } from "../../../sdk/typescript/test/until.js";
 import { PHONE, checkAppearance, signIn, useFixture } from "../fixture.js";
 import { startMailbox } from "./mailbox.js";
 
@@ -104,7 +103,7 @@ describe("e-mail", LONG, () => {
     await mail.change("cy@a.test");
     const leader = await cluster.leader();
     const metrics = async () => (await fetch(`${cluster.urls[leader - 1]}/metrics`)).text();
-    await until(async () => /quorate_mail_waiting_seconds [1-9]/.test(await metrics()), "the wait is measured");
+    await eventually(async () => /quorate_mail_waiting_seconds [1-9]/.test(await metrics()), "the wait is measured");
     await cluster.kill(leader);
     await cluster.root.put("/v1/mail/server", { body: { ...server, security: "none" } });
     const [token] = /qml_\w+/.exec((await mailbox.next("cy@a.test")).text);

@@ -2,7 +2,7 @@
 
 import { simpleParser } from "mailparser";
 import { SMTPServer } from "smtp-server";
-import { until } from "../browser.js";
+import { eventually } from "../../../sdk/typescript/test/until.js";
 
 /** Starts a server without TLS and passwords. A mail is what `mailparser` returns, with `recipients` and `links`. */
 export async function startMailbox() {
@@ -30,7 +30,7 @@ export async function startMailbox() {
     /** Waits for a mail to this address that no earlier call has returned. */
     async next(address, subject = /^/) {
       const isWanted = (mail) => !taken.has(mail) && mail.recipients.includes(address) && subject.test(mail.subject);
-      await until(() => all.some(isWanted), `a mail to ${address} with the subject ${subject}`);
+      await eventually(() => all.some(isWanted), `a mail to ${address} with the subject ${subject}`);
       const mail = all.find(isWanted);
       taken.add(mail);
       return mail;

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { URLSearchParams } from "node:url";
-import { LONG } from "../../../sdk/typescript/test/until.js";
-import { openPage, startBrowser, until } from "../browser.js";
+import { LONG, eventually } from "../../../sdk/typescript/test/until.js";
+import { openPage, startBrowser } from "../browser.js";
 import { startCluster } from "../client.js";
 import { PHONE, checkAppearance } from "../fixture.js";
 import { startPageProxy } from "../page-proxy.js";
@@ -21,7 +21,7 @@ test("new people make an account for an app, and manage its device on the accoun
   t.after(() => browser.close());
   proxy.at(cluster.urls[0], []);
   await cluster.root.post("/v1/matrix", { body: { server_name: "localhost" } });
-  await until(async () => (await fetch(`${proxy.url}/_matrix/client/v1/auth_metadata`)).ok, "OAuth is offered");
+  await eventually(async () => (await fetch(`${proxy.url}/_matrix/client/v1/auth_metadata`)).ok, "OAuth is offered");
 
   const oauth = `${proxy.url}/_matrix/oauth`;
   const post = async (path, body) => (await fetch(`${oauth}/${path}`, { method: "POST", body })).json();

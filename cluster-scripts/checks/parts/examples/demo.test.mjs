@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, before, test } from "node:test";
-import { IS_LONG } from "../../../../api/sdk/typescript/test/until.js";
+import { IS_LONG, eventually } from "../../../../api/sdk/typescript/test/until.js";
 import { Chat } from "../../../../api/web/dist/client.mjs";
-import { openPage, startBrowser, until } from "../../../../api/web/test/browser.js";
+import { openPage, startBrowser } from "../../../../api/web/test/browser.js";
 import { open, run, start } from "./reader.mjs";
 
 const NODES = [7301, 7302, 7303].map((port) => `http://127.0.0.1:${port}`);
@@ -50,7 +50,7 @@ test("README: a bot in ten lines answers people in their browser, and goes on wi
     await page.locator("main .qr-composer textarea").fill("Is there coffee?");
     await page.locator("main .qr-composer textarea").press("Enter");
     const answers = page.locator("main .qr-messages .qr-text", { hasText: "Freshly made, ada." });
-    await until(async () => (await answers.count()) === count, `answer ${count}; the bot says: ${bot.output}`);
+    await eventually(async () => (await answers.count()) === count, `answer ${count}; the bot says: ${bot.output}`);
   };
   await ask(1);
   if (process.env.EXAMPLES_PICTURES) {
@@ -68,7 +68,7 @@ test("README: a bot in ten lines answers people in their browser, and goes on wi
 
 test("a Matrix client signs in as the demo says, and reads the conversation", async () => {
   const [, homeserver, user, password] = demoOutput.match(/homeserver: +(\S+)\s+user: +(\S+) +password: (.+)/);
-  await until(allAreReady, "all nodes are ready");
+  await eventually(allAreReady, "all nodes are ready");
   const ask = async (path, options) => {
     const response = await fetch(`${homeserver}/_matrix/client/v3/${path}`, options);
     assert.equal(response.status, 200, path);
@@ -103,7 +103,7 @@ test("while leaders and bots are killed, the bot answers each question once", as
   const answers = [];
   chat.on("message", (message) => message.thread !== undefined && answers.push(message));
   const answered = (count) =>
-    until(
+    eventually(
       () => answers.length >= count,
       `answer ${count}; the bots say: ${bots.map(({ output }) => output).join("\n")}`,
     );
@@ -127,7 +127,7 @@ test("while leaders and bots are killed, the bot answers each question once", as
   const killed = { leaders: 0, bots: 0 };
   let asked = 0;
   for (let round = 1; round <= ROUNDS; round += 1) {
-    await until(allAreReady, "all nodes are ready");
+    await eventually(allAreReady, "all nodes are ready");
     const last = Math.floor((QUESTIONS * round) / ROUNDS);
     const questions = [];
     while (asked < last) {

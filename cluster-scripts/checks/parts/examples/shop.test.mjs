@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { test } from "node:test";
+import { eventually } from "../../../../api/sdk/typescript/test/until.js";
 import { Quorate } from "../../../../api/web/dist/client.mjs";
-import { until } from "../../../../api/web/test/browser.js";
 import { LONG } from "../../../../api/sdk/typescript/test/until.js";
 import { open, run, start } from "./reader.mjs";
 
@@ -29,7 +29,7 @@ test("killed order services, bot and leader: each order is applied and answered 
   const say = (text) => ada.post("/v1/rooms/{room}/messages", { path, body: { text } });
   const history = async () =>
     (await ada.get("/v1/rooms/{room}/messages", { path, query: { after: 0, limit: 500 } })).messages;
-  const written = (what, condition) => until(async () => condition(await history()), `${what}\n${shop.output}`);
+  const written = (what, condition) => eventually(async () => condition(await history()), `${what}\n${shop.output}`);
   const answersTo = (messages, seq) => messages.filter(({ reply_to }) => reply_to === seq);
 
   // Send the orders as one batch, so that a service is holding many of them when it is killed.

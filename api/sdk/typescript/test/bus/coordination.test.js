@@ -6,8 +6,8 @@ import { after, before, test } from "node:test";
 import { Deadline, operation } from "../../dist/index.js";
 import { startCluster } from "../cluster.js";
 import { startProxy } from "../tcp-proxy.js";
-import { all, eventually, newBus, newName, newRoom, nextWhere, startConsumer } from "../service.js";
-import { LONG } from "../until.js";
+import { all, newBus, newName, newRoom, nextWhere, startConsumer } from "../service.js";
+import { LONG, eventually } from "../until.js";
 
 const SLOW = { timeout: 30_000 };
 const TTL_MS = 1500;
@@ -38,7 +38,7 @@ async function waitOnClusterClock(t, ttl_ms) {
   const collection = "clocks";
   const key = newName();
   await bus.records(collection).put(key, 0, { ttlMs: ttl_ms });
-  await eventually(t, async () => !(await bus.records(collection).get(key)));
+  await eventually(async () => !(await bus.records(collection).get(key)));
 }
 
 test("a lock, a leader and an instance are renewed beyond their ttl", SLOW, async (t) => {
@@ -106,7 +106,7 @@ test("a guard renews on another node when its own stops responding", SLOW, async
   const proxied = await newBus(cluster, { nodes: [proxy.url, cluster.urls[1]] });
   const guard = await releaseAfterTest(t, proxied.lock(newName(), { ttlMs: 2400 }));
   proxy.isSilent = true;
-  await eventually(t, () => proxied.quorate.node !== proxy.url || !guard.isHeld);
+  await eventually(() => proxied.quorate.node !== proxy.url || !guard.isHeld);
   assert.ok(guard.isHeld);
 });
 
@@ -232,7 +232,7 @@ test("consumers, guards, waiters and watchers continue when the leader is killed
     killed ??= text === "10" ? cluster.kill(leader) : undefined;
   };
   const members = [1, 2].map(() => startConsumer(t, group, handler, { max: 4 }));
-  await eventually(t, async () => (await group.get()).acked === rooms.length * texts.length);
+  await eventually(async () => (await group.get()).acked === rooms.length * texts.length);
   await killed;
   await Promise.all(members.map(({ stop }) => stop()));
   assert.deepEqual(seen, [texts, texts, texts]);

@@ -9,7 +9,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { verifyWebhook } from "../../dist/index.js";
 import { startCluster } from "../cluster.js";
 import { startProxy } from "../tcp-proxy.js";
-import { all, eventually, newBus, newName, newRoom, startConsumer } from "../service.js";
+import { all, newBus, newName, newRoom, startConsumer } from "../service.js";
+import { eventually } from "../until.js";
 
 const SLOW = { timeout: 30_000 };
 /** Longer than a test's time-out, so that no redelivery in a test is caused by the visibility time-out. */
@@ -64,10 +65,10 @@ test("a slow room keeps its order and blocks no other, and stopping finishes hel
   const gate = new Promise((resolve) => (release = resolve));
   const member = startConsumer(t, group, ({ data: { text } }) => (seen.push(text), text === "slow 1" && gate));
   await slow.send("slow 1", "slow 2");
-  await eventually(t, () => seen.length > 0);
+  await eventually(() => seen.length > 0);
   for (const text of ["fast 1", "fast 2"]) {
     await fast.send(text);
-    await eventually(t, () => seen.includes(text));
+    await eventually(() => seen.includes(text));
   }
   const stopped = member.stop();
   release();
@@ -84,12 +85,12 @@ test("a room whose backlog fills the member blocks no other", SLOW, async (t) =>
   const seen = [];
   const handler = async ({ data: { text } }) => {
     seen.push(text);
-    await eventually(t, () => text !== "busy 2" || seen.includes("quiet"));
+    await eventually(() => text !== "busy 2" || seen.includes("quiet"));
   };
   const member = startConsumer(t, group, handler, { max: 2 });
-  await eventually(t, () => seen.length === 2);
+  await eventually(() => seen.length === 2);
   await quiet.send("quiet");
-  await eventually(t, () => seen.includes("quiet"));
+  await eventually(() => seen.includes("quiet"));
   await member.stop();
   assert.deepEqual([(await group.get()).acked, member.errors], [3, []]);
 });
@@ -101,7 +102,7 @@ test("the deletion of a room does not overtake its changes", SLOW, async (t) => 
   await bus.quorate.delete("/v1/rooms/{room}", { path: { room } });
   const seen = [];
   startConsumer(t, group, ({ event, gone }) => seen.push(gone ? "gone" : event));
-  await eventually(t, () => seen.length === 3);
+  await eventually(() => seen.length === 3);
   assert.deepEqual(seen, ["gone", "gone", "room_deleted"]);
 });
 
@@ -117,7 +118,7 @@ test("a failed change is retried before the rest of its room, then becomes a dea
     }
   };
   const member = startConsumer(t, group, handler, { delayMs: () => 0 });
-  await eventually(t, () => seen.includes("three"));
+  await eventually(() => seen.includes("three"));
   assert.deepEqual(seen, ["one", "bad 1", "bad 2", "three"]);
   assert.equal(member.errors.length, 2);
   const dead = await all(group.dead());
@@ -127,7 +128,7 @@ test("a failed change is retried before the rest of its room, then becomes a dea
   );
   isFixed = true;
   assert.deepEqual(await group.requeue(), { requeued: 1, left: 0 });
-  await eventually(t, () => seen.includes("bad"));
+  await eventually(() => seen.includes("bad"));
 });
 
 test("a member that is too late leaves the rest of the room to the next delivery", SLOW, async (t) => {
@@ -137,12 +138,12 @@ test("a member that is too late leaves the rest of the room to the next delivery
   const handler = async ({ data: { text }, attempt }, deadline) => {
     seen.push(text);
     if (text === "one" && attempt === 1) {
-      await eventually(t, async () => deadline.signal.aborted && (await group.get()).redelivered > 0);
+      await eventually(async () => deadline.signal.aborted && (await group.get()).redelivered > 0);
       seen.push("late");
     }
   };
   const member = startConsumer(t, group, handler, { extendMaxMs: 300 });
-  await eventually(t, () => seen.includes("two"));
+  await eventually(() => seen.includes("two"));
   assert.deepEqual(seen.slice(0, 3), ["one", "late", "one"]);
   // Only the report of the overdue handler may come first.
   const errors = member.errors.filter(({ detail }) => !/still running after its deadline/.test(detail));
@@ -160,9 +161,9 @@ test("a handler that hangs is reported, and keeps one slot and its room", SLOW, 
   const handler = ({ data: { text } }) => (seen.push(text), text === "hangs" && gate);
   const member = startConsumer(t, group, handler, { max: 3, extendMaxMs: 0 });
   // The redeliveries wait behind the handler. Together they would fill all slots.
-  await eventually(t, async () => (await group.get()).redelivered >= 4);
+  await eventually(async () => (await group.get()).redelivered >= 4);
   await other.send("other");
-  await eventually(t, () => seen.includes("other"));
+  await eventually(() => seen.includes("other"));
   assert.deepEqual(seen, ["hangs", "other"]);
   assert.match(member.errors[0].detail, /still running after its deadline/);
 });
@@ -177,7 +178,7 @@ test("a job that runs longer than the visibility time-out keeps its room", SLOW,
     await sleep(text === "long" ? 1.5 * visibilityMs : 0, undefined, { signal });
     seen.push([text, attempt]);
   });
-  await eventually(t, () => seen.length === 2 || member.errors.length > 0);
+  await eventually(() => seen.length === 2 || member.errors.length > 0);
   await member.stop();
   assert.deepEqual(member.errors, []);
   assert.deepEqual(seen.flat(), ["long", 1, "next", 1]);
@@ -199,9 +200,9 @@ test("deliveries from a lost response arrive at once, even after the call's dead
   await send("one");
   const seen = [];
   const member = startConsumer(t, proxied.group(name), ({ data, attempt }) => seen.push([data.text, attempt]));
-  await eventually(t, async () => member.errors.length > 0 && (await group.get()).delivered === 1);
+  await eventually(async () => member.errors.length > 0 && (await group.get()).delivered === 1);
   proxy.dropsResponses = false;
-  await eventually(t, () => seen.length > 0);
+  await eventually(() => seen.length > 0);
   await member.stop();
   assert.deepEqual(seen, [["one", 1]]);
 });
@@ -216,12 +217,12 @@ test("an ack that reaches no node is repeated before the later ones", SLOW, asyn
     proxy.isCut = true;
     proxy.cut();
     if (data.text === "two") {
-      await eventually(t, () => member.errors.length > 0);
+      await eventually(() => member.errors.length > 0);
       proxy.isCut = false;
     }
   });
   // A member that stops does not repeat an ack, so it runs until both have arrived. Nothing is ever delivered again.
-  await eventually(t, async () => (await group.get()).acked >= 2);
+  await eventually(async () => (await group.get()).acked >= 2);
   await member.stop();
   assert.equal((await group.get()).acked, 2);
 });
@@ -252,7 +253,7 @@ test("a group that fell behind reports the changes it has lost", SLOW, async (t)
   const group = bus.group("late");
   const { position } = await group.set({ events: ["message"] });
   const { send } = await newRoom(bus);
-  await eventually(t, async () => {
+  await eventually(async () => {
     await send("forgotten");
     return bus
       .changes({ position })
@@ -264,7 +265,7 @@ test("a group that fell behind reports the changes it has lost", SLOW, async (t)
   });
   const losses = [];
   const member = startConsumer(t, group, () => undefined, { onLost: (lost) => losses.push(lost) });
-  await eventually(t, () => losses.length > 0);
+  await eventually(() => losses.length > 0);
   await member.stop();
   assert.deepEqual(Object.keys(losses[0]), ["from", "to"]);
 });
@@ -281,12 +282,12 @@ test("a hook's request passes verifyWebhook, and can be sent again", SLOW, async
   const hook = bus.hook(newName());
   const { secret } = await hook.set({ url: `http://127.0.0.1:${server.address().port}/`, room, events: ["message"] });
   await send("龙井");
-  await eventually(t, async () => (await all(hook.deliveries("delivered"))).length === 1);
+  await eventually(async () => (await all(hook.deliveries("delivered"))).length === 1);
   const first = await verifyWebhook(secret, ...requests[0]);
   assert.deepEqual([first.type, first.room, first.data.text], ["message", room, "龙井"]);
 
   await hook.retry(first.position);
-  await eventually(t, () => requests.length === 2);
+  await eventually(() => requests.length === 2);
   assert.equal((await verifyWebhook(secret, ...requests[1])).id, first.id);
   await hook.delete();
   await assert.rejects(hook.get(), { code: "not_found" });
