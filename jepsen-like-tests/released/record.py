@@ -24,8 +24,10 @@ import tarfile
 import tempfile
 import time
 import urllib.parse
-from collections.abc import Callable
+from functools import partial
 from typing import Any
+
+from local_nodes import Cluster, Node, until
 
 Want = dict[str, Any]
 # Requests to record, as (caller, path).
@@ -37,24 +39,12 @@ CLIENT, PEER = 7100, 7200
 SOON = 30
 DAY_S = 24 * 3600
 # No start reads these, and RocksDB's have paths of the recording machine.
-LEFT_OUT = ["LOG", "LOG.old.*", "OPTIONS-*", "tmp"]
+LEFT_OUT = ["LOG", "LOG.old.*", "OPTIONS-*", "tmp", "node-?.log"]
 TEA = "/v1/rooms/" + urllib.parse.quote("茶馆")
 LOBBY = "/v1/rooms/lobby"
 MATRIX = "/_matrix/client/v3"
 # The token of each caller, if accounts are on. A name that begins with `m-` is a user's Matrix device.
 TOKENS: dict[str, str] = {}
-
-
-def wait(what: str, check: Callable[..., object]) -> None:
-    end = time.monotonic() + SOON
-    while time.monotonic() < end:
-        try:
-            if check():
-                return
-        except ConnectionError:
-            pass
-        time.sleep(0.02)
-    sys.exit(f"{what}: not within {SOON} s")
 
 
 def ask(
@@ -143,7 +133,7 @@ def fill_format_2(want: Want, hook_url: str) -> Questions:
 
     events = do("GET", f"/v1/sync?position={want['position']}", by="bo")["events"]
     want["missed"] = [[event["event"], event["data"].get("room"), event["data"].get("seq")] for event in events]
-    wait("the index is built", lambda: do("GET", "/v1/search?q=longjing", by="ada")["complete"])
+    until(lambda: do("GET", "/v1/search?q=longjing", by="ada")["complete"], "the index is built")
     of_root = ["/v1/users/dee", "/v1/reports", "/v1/records/stock", "/v1/consumers", "/v1/consumers/mailer/dead"]
     of_root += ["/v1/hooks", "/v1/push/key", "/v1/rooms/staff/invitations"]
     of_root += [f"{LOBBY}/{part}" for part in ["incoming", "pins", "bans", "receipts", "messages/3/reactions"]]
@@ -193,14 +183,14 @@ def fill_accounts(want: Want) -> Questions:
 
 def erase_user() -> None:
     do("DELETE", "/v1/users/gone?erase=true")
-    wait("the user is erased", lambda: "done_at" in do("GET", "/v1/erasures")["erasures"][0])
-    wait("the index is built", lambda: do("GET", "/v1/search?q=oolong", by="bo")["complete"])
+    until(lambda: "done_at" in do("GET", "/v1/erasures")["erasures"][0], "the user is erased")
+    until(lambda: do("GET", "/v1/search?q=oolong", by="bo")["complete"], "the index is built")
 
 
 def fill_matrix(want: Want) -> Questions:
     """A Matrix room with hidden history, and what encryption stores. Returns the questions about them."""
     do("POST", "/v1/matrix", {"server_name": "old.test"})
-    wait("the Matrix API is ready", lambda: do("GET", "/v1/matrix")["ready"])
+    until(lambda: do("GET", "/v1/matrix")["ready"], "the Matrix API is ready")
     for user in ["ada", "bo", "late"]:
         login = {"type": "m.login.password", "identifier": {"type": "m.id.user", "user": user}}
         login |= {"password": f"password-{user}", "device_id": user.upper()}
@@ -250,12 +240,12 @@ def timestamp(seconds: float) -> str:
 def wait_for_backups() -> None:
     """Waits until the scheduled backups have all writes so far."""
     goal = timestamp(time.time() + 1)
-    wait("the backups are complete", lambda: do("GET", "/v1/cluster/backups")["schedule"].get("restorable_until", "") > goal)
+    until(lambda: do("GET", "/v1/cluster/backups")["schedule"].get("restorable_until", "") > goal, "the backups are complete")
 
 
 def schedule_backups(place: pathlib.Path) -> None:
     do("PUT", "/v1/cluster/backups", {"place": str(place), "every_ms": DAY_S * 1000, "keep_ms": 14 * DAY_S * 1000})
-    wait("a base is proven", lambda: "proven_at" in do("GET", "/v1/cluster/backups")["schedule"])
+    until(lambda: "proven_at" in do("GET", "/v1/cluster/backups")["schedule"], "a base is proven")
 
 
 def fill_around_middle(want: Want) -> Questions:
@@ -266,7 +256,7 @@ def fill_around_middle(want: Want) -> Questions:
     want["keyed"] = do("POST", long, {"text": "once", "client_id": "once"}, "ada")["seq"]
     middle_s = int(time.time()) + 1
     want["middle"] = timestamp(middle_s)
-    wait("the middle is over", lambda: time.time() > middle_s + 1)
+    until(lambda: time.time() > middle_s + 1, "the middle is over")
     do("POST", long, {"text": "after the middle"}, "bo")
     return [("ada", f"{long}?limit=99")]
 
@@ -304,7 +294,7 @@ def fill_format_4(want: Want) -> Questions:
     do("DELETE", "/v1/rooms/binned")
     do("POST", "/v1/users", {"user": "dropped", "password": "password-dropped"})
     do("DELETE", "/v1/users/dropped")
-    wait("the deletions are complete", lambda: not do("GET", "/v1/undo")["running"])
+    until(lambda: not do("GET", "/v1/undo")["running"], "the deletions are complete")
 
     of_root = [("root", f"/v1/{path}") for path in ["user-groups", "invite-links", "deletions", "undo"]]
     own = [("bo", f"{stays}/messages?after=0"), ("bo", f"{stays}/messages"), ("ada", "/v1/me/scheduled")]
@@ -317,11 +307,13 @@ def recorded_answer(user: str | None, path: str) -> object:
     return {"status": status, "body": body if status == 200 else {"code": body["code"]}}
 
 
+def is_on_all_nodes(data: pathlib.Path, file: str) -> bool:
+    return len(list(data.glob(f"node-*/files/*/{file}"))) == len(NODES)
+
+
 def record(binary: pathlib.Path, data: pathlib.Path, data_format: int) -> None:
     version = data_format + 2
-    for node in NODES:
-        wait(f"node {node} is ready", lambda node=node: ask("GET", "/readyz", node=node)[0] == 200)
-    wait(f"cluster version {version}", lambda: do("GET", "/v1/cluster")["version"] == version)
+    until(lambda: do("GET", "/v1/cluster")["version"] == version, f"cluster version {version}")
     want: Want = {}
     if data_format >= 3:
         want["tokens"] = TOKENS
@@ -345,8 +337,7 @@ def record(binary: pathlib.Path, data: pathlib.Path, data_format: int) -> None:
         create += ["--token", TOKENS["root"]] if TOKENS else []
         subprocess.run([binary, *create, "--endpoints", f"http://{HOST.format(1)}:{CLIENT}"], cwd=data, check=True)
         for name in {file.name for file in data.glob("node-*/files/*/*.file")}:
-            copies = f"node-*/files/*/{name}"
-            wait("all nodes have the file", lambda copies=copies: len(list(data.glob(copies))) == len(NODES))
+            until(partial(is_on_all_nodes, data, name), "all nodes have the file")
     if data_format == 4:
         wait_for_backups()
     (data / "want.json").write_text(json.dumps(want, ensure_ascii=False, indent=1), encoding="utf-8")
@@ -367,9 +358,8 @@ def main(program: str, archive: str) -> None:
     commands = ["backup", "matrix", "undo"]
     helps = [subprocess.run([binary, name, "--help"], capture_output=True, check=False) for name in commands]
     data_format = 1 + sum(shown.returncode == 0 for shown in helps)
-    voters = ",".join(f"{n}={HOST.format(n)}:{PEER}=http://{HOST.format(n)}:{CLIENT}" for n in NODES)
     with tempfile.TemporaryDirectory() as folder:
-        data, nodes = pathlib.Path(folder), []
+        data = pathlib.Path(folder)
         if data_format >= 2:
             (data / "backup-key").touch(0o600)
             (data / "backup-key").write_text(secrets.token_hex(32) + "\n")
@@ -377,20 +367,16 @@ def main(program: str, archive: str) -> None:
             TOKENS["root"] = "r" * 40
             (data / "root-token").touch(0o600)
             (data / "root-token").write_text(TOKENS["root"])
-        try:
-            for n in NODES:
-                flags = ["--id", str(n), "--data-dir", f"node-{n}", "--initial-cluster", voters, "--log-filter", "error"]
-                flags += ["--client-addr", f"{HOST.format(n)}:{CLIENT}", "--peer-addr", f"{HOST.format(n)}:{PEER}"]
-                flags += ["--outgoing-allow", HOST.format(9)] if data_format == 2 else []
-                flags += ["--auth", "on", "--root-token-file", "root-token"] if TOKENS else []
-                flags += ["--backup-key-file", "backup-key", "--erase-within", "365d"] if data_format == 4 else []
-                nodes.append(subprocess.Popen([binary, "serve", *flags], cwd=data))
+        flags = ["--outgoing-allow", HOST.format(9)] if data_format == 2 else []
+        flags += ["--auth", "on", "--root-token-file", "root-token"] if TOKENS else []
+        flags += ["--backup-key-file", "backup-key", "--erase-within", "365d"] if data_format == 4 else []
+        nodes = [Node(data, *flags, id=n, host=HOST.format(n), ports=(CLIENT, PEER), binary=binary) for n in NODES]
+        with Cluster(nodes):
             record(binary, data, data_format)
-        finally:
             # Node 3 is killed, so the build that opens its directory has to apply the recorded log itself.
-            for node, how in reversed(list(zip(nodes, [signal.SIGTERM, signal.SIGTERM, signal.SIGKILL]))):
-                node.send_signal(how)
-                node.wait()
+            nodes[2].stop(signal.SIGKILL)
+            nodes[1].stop(signal.SIGTERM)
+            nodes[0].stop(signal.SIGTERM)
         with tarfile.open(archive, "w:xz") as tar:
             tar.add(data, "data", filter=anonymous)
 

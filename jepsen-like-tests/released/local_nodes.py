@@ -1,0 +1,1 @@
+../../cluster-scripts/local-nodes/local_nodes.py
