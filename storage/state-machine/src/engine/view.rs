@@ -94,12 +94,18 @@ pub enum Change {
 
 /// A view with writes on top. Apply reads what earlier commands of the same entry wrote, and a
 /// refused command is rolled back to its savepoint.
+#[derive(Debug)]
+pub struct Overlay<V> {
+    base: V,
+    layer: Layer,
+}
+
+/// What an overlay holds on top of its base.
 ///
 /// Invariant: `writes` holds the last write of each key, and no deletion that a range covers. A range deletion drops
 /// the earlier writes that it covers. So the range deletions can be written first.
 #[derive(Debug)]
-pub struct Overlay<V> {
-    base: V,
+struct Layer {
     /// The written values. `None` marks a deleted key.
     writes: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
     /// Has the [`filter_bit`] of each key that was ever in `writes`. Most reads are of other keys, and skip the search.
@@ -117,6 +123,22 @@ pub struct Overlay<V> {
     /// The sum of the hashes of the writes since [`Self::take_write_hash`].
     write_hash: u64,
     rows_scanned: Cell<usize>,
+}
+
+impl Layer {
+    fn new(cache: RowCache) -> Self {
+        Self {
+            writes: BTreeMap::new(),
+            filter: [0; FILTER_WORDS],
+            ranges: BTreeMap::new(),
+            undo: Vec::new(),
+            open: 0,
+            cache: RefCell::new(cache),
+            shared_revision: None,
+            write_hash: 0,
+            rows_scanned: Cell::new(0),
+        }
+    }
 }
 
 /// The filter stays sparse with the several hundred keys of a full entry.
@@ -158,53 +180,54 @@ impl<V: View> Overlay<V> {
 
     /// Creates an overlay with an existing cache of the base's rows.
     pub fn with_cache(base: V, cache: RowCache) -> Self {
-        Self {
-            base,
-            writes: BTreeMap::new(),
-            filter: [0; FILTER_WORDS],
-            ranges: BTreeMap::new(),
-            undo: Vec::new(),
-            open: 0,
-            cache: RefCell::new(cache),
-            shared_revision: None,
-            write_hash: 0,
-            rows_scanned: Cell::new(0),
-        }
+        let layer = Layer::new(cache);
+        Self { base, layer }
+    }
+
+    /// Lends the overlay to `work` with the type of its base erased, so that `work` is compiled for only one type. If
+    /// `work` panics, the overlay loses its writes.
+    pub(crate) fn with_dyn_base<T>(&mut self, work: impl FnOnce(&mut Overlay<&dyn View>) -> T) -> T {
+        let layer = std::mem::replace(&mut self.layer, Layer::new(RowCache::default()));
+        let base: &dyn View = &self.base;
+        let mut erased = Overlay { base, layer };
+        let result = work(&mut erased);
+        self.layer = erased.layer;
+        result
     }
 
     /// Returns the revision that consecutive commands for read receipts share within one log entry: see
     /// [`crate::engine::apply`].
     pub(crate) fn shared_revision(&self) -> Option<Revision> {
-        self.shared_revision
+        self.layer.shared_revision
     }
 
     pub(crate) fn share_revision(&mut self, revision: Revision) {
-        self.shared_revision = Some(revision);
+        self.layer.shared_revision = Some(revision);
     }
 
     /// Resets the shared revision at the end of a log entry, so that the state does not depend on how many entries a
     /// node writes at once.
     pub(crate) fn end_entry(&mut self) {
-        self.shared_revision = None;
+        self.layer.shared_revision = None;
     }
 
     /// Returns a hash of all writes since the last call, also of those that were rolled back. It does not depend on what
     /// the overlay held before. Another build may reach the same state with other writes.
     #[doc(hidden)]
     pub fn take_write_hash(&mut self) -> u64 {
-        std::mem::take(&mut self.write_hash)
+        std::mem::take(&mut self.layer.write_hash)
     }
 
     /// Returns how many rows all scans have returned, also those that the overlay itself holds. No rule may depend on it.
     #[doc(hidden)]
     pub fn rows_scanned(&self) -> usize {
-        self.rows_scanned.get()
+        self.layer.rows_scanned.get()
     }
 
     fn hash_write(&mut self, kind: u64, key: &[u8], operand: &[u8]) {
         use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
         let hash = xxh3_64_with_seed(key, xxh3_64(operand) ^ kind);
-        self.write_hash = self.write_hash.wrapping_add(hash);
+        self.layer.write_hash = self.layer.write_hash.wrapping_add(hash);
     }
 
     pub fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
@@ -225,6 +248,7 @@ impl<V: View> Overlay<V> {
         }
         self.hash_write(2, &from, &to);
         let covered: Vec<Vec<u8>> = self
+            .layer
             .writes
             .range::<[u8], _>(span(&from, &to))
             .map(|(key, _)| key.clone())
@@ -233,6 +257,7 @@ impl<V: View> Overlay<V> {
             self.write(key, None);
         }
         let replaced: Vec<(Vec<u8>, Vec<u8>)> = self
+            .layer
             .ranges
             .range::<[u8], _>((Bound::Unbounded, Bound::Excluded(to.as_slice())))
             .rev()
@@ -241,13 +266,13 @@ impl<V: View> Overlay<V> {
             .collect();
         let (mut from, mut to) = (from, to);
         for (other_from, other_to) in &replaced {
-            self.ranges.remove(other_from);
+            self.layer.ranges.remove(other_from);
             from = from.min(other_from.clone());
             to = to.max(other_to.clone());
         }
-        self.ranges.insert(from.clone(), to);
-        if self.open > 0 {
-            self.undo.push(Undo::Range { from, replaced });
+        self.layer.ranges.insert(from.clone(), to);
+        if self.layer.open > 0 {
+            self.layer.undo.push(Undo::Range { from, replaced });
         }
     }
 
@@ -262,7 +287,7 @@ impl<V: View> Overlay<V> {
     /// Returns the last key with `from <= key < to` to which the overlay has given a value. The base has no keys of the
     /// current revision, so for those this saves a backward scan, the dearest kind of read.
     pub(crate) fn last_written(&self, from: &[u8], to: &[u8]) -> Option<&[u8]> {
-        let mut written = self.writes.range::<[u8], _>(span(from, to));
+        let mut written = self.layer.writes.range::<[u8], _>(span(from, to));
         written
             .rfind(|(_, value)| value.is_some())
             .map(|(key, _)| key.as_slice())
@@ -270,48 +295,48 @@ impl<V: View> Overlay<V> {
 
     pub fn savepoint(&mut self) -> Savepoint {
         let savepoint = Savepoint {
-            undo: self.undo.len(),
-            outer: self.open,
+            undo: self.layer.undo.len(),
+            outer: self.layer.open,
         };
-        self.open += 1;
+        self.layer.open += 1;
         savepoint
     }
 
     /// Undoes all writes since the savepoint.
     pub fn rollback(&mut self, savepoint: Savepoint) {
-        assert!(savepoint.outer < self.open, "the savepoint has ended");
-        for undo in self.undo.drain(savepoint.undo..).rev() {
+        assert!(savepoint.outer < self.layer.open, "the savepoint has ended");
+        for undo in self.layer.undo.drain(savepoint.undo..).rev() {
             match undo {
                 Undo::Write {
                     key,
                     previous: Some(value),
                 } => {
-                    self.writes.insert(key, value);
+                    self.layer.writes.insert(key, value);
                 }
                 Undo::Write { key, previous: None } => {
-                    self.writes.remove(&key);
+                    self.layer.writes.remove(&key);
                 }
                 Undo::Range { from, replaced } => {
-                    self.ranges.remove(&from);
-                    self.ranges.extend(replaced);
+                    self.layer.ranges.remove(&from);
+                    self.layer.ranges.extend(replaced);
                 }
             }
         }
-        self.open = savepoint.outer;
+        self.layer.open = savepoint.outer;
     }
 
     /// Keeps the writes since the savepoint. Rolling back an outer savepoint still undoes them.
     pub fn release(&mut self, savepoint: Savepoint) {
-        assert!(savepoint.outer < self.open, "the savepoint has ended");
-        self.open = savepoint.outer;
-        if self.open == 0 {
-            self.undo.clear();
+        assert!(savepoint.outer < self.layer.open, "the savepoint has ended");
+        self.layer.open = savepoint.outer;
+        if self.layer.open == 0 {
+            self.layer.undo.clear();
         }
     }
 
     /// Returns whether nothing has been written.
     pub fn is_clean(&self) -> bool {
-        self.writes.is_empty() && self.ranges.is_empty()
+        self.layer.writes.is_empty() && self.layer.ranges.is_empty()
     }
 
     /// Returns the changes to write, in order, as one atomic batch: the range deletions first, then one change for each
@@ -323,15 +348,16 @@ impl<V: View> Overlay<V> {
     /// Like `into_changes`, but also returns the cache, updated to the state after these changes.
     pub fn into_changes_and_cache(self) -> (Vec<Change>, RowCache) {
         let ranges = self
+            .layer
             .ranges
             .into_iter()
             .map(|(from, to)| Change::DeleteRange { from, to });
-        let writes = self.writes.into_iter().map(|(key, value)| match value {
+        let writes = self.layer.writes.into_iter().map(|(key, value)| match value {
             Some(value) => Change::Put { key, value },
             None => Change::Delete { key },
         });
         let changes: Vec<Change> = ranges.chain(writes).collect();
-        let mut cache = self.cache.into_inner();
+        let mut cache = self.layer.cache.into_inner();
         cache.apply_changes(&changes);
         (changes, cache)
     }
@@ -339,20 +365,20 @@ impl<V: View> Overlay<V> {
     /// Sets the key's entry in `writes`, or removes the entry if `value` is `None`, and records how to undo that.
     fn write(&mut self, key: Vec<u8>, value: Option<Option<Vec<u8>>>) {
         let (word, mask) = filter_bit(&key);
-        self.filter[word] |= mask;
-        let noted = (self.open > 0).then(|| key.clone());
+        self.layer.filter[word] |= mask;
+        let noted = (self.layer.open > 0).then(|| key.clone());
         let previous = match value {
-            Some(value) => self.writes.insert(key, value),
-            None => self.writes.remove(&key),
+            Some(value) => self.layer.writes.insert(key, value),
+            None => self.layer.writes.remove(&key),
         };
-        self.undo.extend(noted.map(|key| Undo::Write { key, previous }));
+        self.layer.undo.extend(noted.map(|key| Undo::Write { key, previous }));
     }
 
     /// Returns the value or the deletion that the overlay holds for the key. `None` if the base must be read.
     fn written(&self, key: &[u8]) -> Option<&Option<Vec<u8>>> {
         let (word, mask) = filter_bit(key);
-        if self.filter[word] & mask != 0
-            && let Some(value) = self.writes.get(key)
+        if self.layer.filter[word] & mask != 0
+            && let Some(value) = self.layer.writes.get(key)
         {
             return Some(value);
         }
@@ -362,6 +388,7 @@ impl<V: View> Overlay<V> {
 
     fn covering_range(&self, key: &[u8]) -> Option<(&Vec<u8>, &Vec<u8>)> {
         let (from, to) = self
+            .layer
             .ranges
             .range::<[u8], _>((Bound::Unbounded, Bound::Included(key)))
             .next_back()?;
@@ -387,11 +414,11 @@ impl<V: View> View for Overlay<V> {
         if let Some(value) = self.written(key) {
             return show(value);
         }
-        if let Some(value) = self.cache.borrow().get(key) {
+        if let Some(value) = self.layer.cache.borrow().get(key) {
             return show(value);
         }
         let value = self.base.get(key)?;
-        self.cache.borrow_mut().insert(key, &value);
+        self.layer.cache.borrow_mut().insert(key, &value);
         show(&value)
     }
 
@@ -406,7 +433,7 @@ impl<V: View> View for Overlay<V> {
         if from >= to || limit == 0 {
             return Ok(Vec::new());
         }
-        let written = self.writes.range::<[u8], _>(span(from, to));
+        let written = self.layer.writes.range::<[u8], _>(span(from, to));
         let written: Box<dyn Iterator<Item = Written<'_>>> = if reverse {
             Box::new(written.rev())
         } else {
@@ -448,7 +475,9 @@ impl<V: View> View for Overlay<V> {
             }
         }
         merge.rest();
-        self.rows_scanned.set(self.rows_scanned.get() + merge.pairs.len());
+        self.layer
+            .rows_scanned
+            .set(self.layer.rows_scanned.get() + merge.pairs.len());
         Ok(merge.pairs)
     }
 }

@@ -18,7 +18,13 @@ use crate::policy;
 /// Applies one command. A refused command writes nothing except the record of its idempotency key.
 ///
 /// An error means that the state is damaged or cannot be read. The caller must then discard the overlay.
-pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Envelope) -> Result<Outcome, Fatal> {
+pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, envelope: Envelope) -> Result<Outcome, Fatal> {
+    state.with_dyn_base(|state| apply_dyn(state, meta, envelope))
+}
+
+/// This function is not generic, so the rules are compiled once, in this crate, and not for each caller's view.
+#[inline(never)]
+fn apply_dyn(state: &mut Overlay<&dyn View>, meta: EntryMeta, mut envelope: Envelope) -> Result<Outcome, Fatal> {
     let space = envelope.space;
     let mut system = Reader { view: &*state, space }.system()?;
     let (was_ms, was_at) = (system.elapsed_ms, system.revision);
