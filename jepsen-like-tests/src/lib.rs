@@ -42,4 +42,4 @@ pub fn is_long_run() -> bool {
 }
 
 /// The cluster version that is reached when all nodes run this build.
-pub const CLUSTER_VERSION: u64 = 6;
+pub const CLUSTER_VERSION: u64 = 7;

@@ -24,6 +24,7 @@ pub(crate) mod rows;
 #[doc(hidden)]
 pub mod skipped;
 pub(crate) mod streaming;
+pub(crate) mod tag;
 pub mod version;
 pub mod view;
 

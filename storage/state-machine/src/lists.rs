@@ -35,3 +35,5 @@ pub(crate) mod timers;
 pub(crate) mod touched;
 pub(crate) mod traces;
 pub(crate) mod upgrades;
+#[cfg(test)]
+mod wide_row_tests;

@@ -420,7 +420,7 @@ pub(crate) fn store_redacted<V: View>(
     context: &mut Context<'_, V>,
     (room, seq): (RoomId, Seq),
     mut row: MessageRow,
-    parts: impl IntoIterator<Item = u8>,
+    parts: impl IntoIterator<Item = Tag>,
 ) -> Result<(), Fatal> {
     context.announce(Change::BeforeRedaction(room, seq))?;
     for tag in parts {

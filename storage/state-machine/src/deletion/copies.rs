@@ -24,7 +24,9 @@ const NAMES_PER_STEP_MAX: usize = 512;
 const REPORTS_PER_STEP_MAX: usize = 32;
 
 const _: () = assert!(
-    at::Own::TAG < at::GoneRoom::TAG && at::GoneRoom::TAG < at::Report::TAG && at::Report::TAG < at::Named::TAG
+    at::Own::TAG.0 < at::GoneRoom::TAG.0
+        && at::GoneRoom::TAG.0 < at::Report::TAG.0
+        && at::Report::TAG.0 < at::Named::TAG.0
 );
 
 /// Does one step, and returns whether more are left. Changes from the revision `kept_from` on keep their names.

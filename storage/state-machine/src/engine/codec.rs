@@ -5,6 +5,8 @@
 //! introduced it. The version byte of such a value is its *form*: the newest cluster version that any of its fields
 //! needs. A value that uses no new field therefore keeps its old encoding, and older forms decode with the new fields
 //! empty.
+//!
+//! A *wide* kind has a number of two bytes. Its values start with the kind 14, the version, and then that number.
 
 use std::cell::{Cell, RefCell};
 use std::fmt;
@@ -15,12 +17,14 @@ use bincode::enc::write::Writer;
 use bincode::error::{DecodeError as BincodeError, EncodeError};
 use bincode::{BorrowDecode, Decode, Encode};
 
-use crate::engine::version::VERSION_MAX;
+use crate::engine::version::{VERSION_MAX, WIDE_ROW_NUMBERS};
 
 /// The type of a stored value or a frame. Tags are never reused.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Kind {
     pub tag: u8,
+    /// The number of a wide kind.
+    number: Option<u16>,
     name: &'static str,
 }
 
@@ -34,8 +38,8 @@ impl Kind {
     /// A log entry that holds the decision to skip an earlier command.
     #[doc(hidden)]
     pub const SKIP: Self = Self::new(5, "Skip");
-    // Tags 8..=63 and 128.. are for the rows of the state machine, which `keys` lists. Tags 64..=95 are for storage
-    // (log records, vote, applied), and 96..=127 for frames between peers.
+    // Tags 8..=63 and 128.. are for the rows of the state machine, which `keys` lists, and for wide kinds. Tags 64..=95
+    // are for storage (log records, vote, applied), and 96..=127 for frames between peers.
     pub const LOG_RECORD: Self = Self::new(64, "LogRecord");
     pub const VOTE: Self = Self::new(65, "Vote");
     pub const LOG_ID: Self = Self::new(66, "LogId");
@@ -46,8 +50,27 @@ impl Kind {
     pub const PEER_HELLO: Self = Self::new(96, "PeerHello");
     pub const PEER_FRAME: Self = Self::new(97, "PeerFrame");
 
+    /// The tag that all wide kinds share.
+    const WIDE_TAG: u8 = 14;
+
     pub const fn new(tag: u8, name: &'static str) -> Self {
-        Self { tag, name }
+        let number = None;
+        Self { tag, number, name }
+    }
+
+    #[doc(hidden)]
+    pub const fn wide(number: u16, name: &'static str) -> Self {
+        let (tag, number) = (Self::WIDE_TAG, Some(number));
+        Self { tag, number, name }
+    }
+
+    /// Returns the oldest form that a value of this kind can have. So apply cannot store a wide kind at a cluster
+    /// version whose builds do not know it.
+    const fn oldest_form(self) -> u8 {
+        match self.number {
+            Some(_) => WIDE_ROW_NUMBERS as u8,
+            None => FORM_FIRST,
+        }
     }
 }
 
@@ -153,10 +176,10 @@ pub fn encode_formed<T: Encode>(kind: Kind, value: &T) -> Vec<u8> {
 /// Like `encode_formed`, but leaves out the fields that are newer than cluster version `version`.
 pub fn encode_formed_for<T: Encode>(version: u32, kind: Kind, value: &T) -> Vec<u8> {
     with_scratch(|scratch| {
-        append(scratch, kind, FORM_FIRST, value);
+        append(scratch, kind, kind.oldest_form(), value);
         let (_, needed) = FORM.get();
         let form = u8::try_from(version).unwrap_or(u8::MAX).min(needed);
-        if form >= FORMS_FROM {
+        if form >= FORMS_FROM && form > kind.oldest_form() {
             scratch.clear();
             append(scratch, kind, form, value);
         }
@@ -177,6 +200,9 @@ pub fn encode_with_capacity<T: Encode>(bytes: usize, kind: Kind, version: u8, va
 
 fn append<T: Encode>(buffer: &mut Vec<u8>, kind: Kind, version: u8, value: &T) {
     buffer.extend_from_slice(&[kind.tag, version]);
+    if let Some(number) = kind.number {
+        buffer.extend_from_slice(&number.to_be_bytes());
+    }
     FORM.set((version, FORM_FIRST));
     bincode::encode_into_writer(value, VecWriter(buffer), config()).expect("encoding into memory cannot fail");
 }
@@ -249,7 +275,9 @@ fn body(kind: Kind, version: u8, bytes: &[u8]) -> Result<&[u8], DecodeError> {
     match bytes {
         [k, v, rest @ ..] if *k == kind.tag && *v == version => {
             FORM.set((version, FORM_FIRST));
-            Ok(rest)
+            let Some(number) = kind.number else { return Ok(rest) };
+            rest.strip_prefix(&number.to_be_bytes())
+                .ok_or_else(|| fail(format!("found a wide kind other than {number}")))
         }
         [k, v, ..] => Err(fail(format!("found kind {k} version {v}, expected version {version}"))),
         _ => Err(fail("too short".to_owned())),
@@ -345,6 +373,20 @@ mod tests {
             let bytes = encode_formed(Kind::ENVELOPE, &part);
             let borrowed: Borrowed<'_> = borrow_decode_formed(Kind::ENVELOPE, &bytes).unwrap();
             assert_eq!((borrowed.name, borrowed.place), ("n", Since(place)));
+        }
+    }
+
+    #[test]
+    fn a_wide_kind_is_told_from_every_other() {
+        let kind = Kind::wide(300, "Example");
+        let bytes = encode_formed(kind, &new(Some(7)));
+        assert_eq!(bytes[..4], [14, 7, 1, 0x2c]);
+        assert_eq!(decode_formed::<New>(kind, &bytes).unwrap(), new(Some(7)));
+        for other in [Kind::wide(44, "Other"), Kind::wide(301, "Other"), Kind::ENVELOPE] {
+            assert!(decode_formed::<New>(other, &bytes).is_err());
+        }
+        for length in 0..bytes.len() {
+            assert!(decode_formed::<New>(kind, &bytes[..length]).is_err());
         }
     }
 

@@ -11,10 +11,8 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::engine::prelude::*;
 use crate::engine::version::OWNERS;
 use crate::engine::view::{Overlay, Pair};
-use crate::lists::keys::OWNED;
+use crate::lists::keys::{self, block_bytes};
 
-/// The length of a key's space and tag.
-const HEAD_BYTES: usize = 5;
 /// A row with more owners is listed under [`Owner::ANYBODY`] instead.
 const OWNERS_MAX: usize = 64;
 const ROWS_AT_ONCE: usize = 16;
@@ -45,10 +43,11 @@ pub struct Block(pub(crate) [u8; 16]);
 
 impl Block {
     fn of(key: &[u8], bytes: usize) -> Self {
+        let fields = keys::split(key).map_or(&[][..], |(_, _, fields)| fields);
         let mut block = [0; 16];
         block
             .iter_mut()
-            .zip(key.iter().skip(HEAD_BYTES).take(bytes))
+            .zip(fields.iter().take(bytes))
             .for_each(|(to, from)| *to = *from);
         Self(block)
     }
@@ -56,10 +55,6 @@ impl Block {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct OwnedRow {}
-
-fn block_bytes(tag: u8) -> Option<usize> {
-    OWNED.iter().find(|(owned, _)| *owned == tag).map(|(_, bytes)| *bytes)
-}
 
 /// Lists the row with this encoded key under its owners. Root's rows are left out, because nobody searches for them.
 pub(crate) fn add<V: View>(state: &mut Overlay<V>, space: SpaceId, key: &[u8], owners: &[Owner]) {
@@ -69,11 +64,11 @@ pub(crate) fn add<V: View>(state: &mut Overlay<V>, space: SpaceId, key: &[u8], o
         owners
     };
     for &Owner(owner) in owners.iter().filter(|owner| **owner != Owner::user(UserId::ROOT)) {
-        let tag = key[HEAD_BYTES - 1];
+        let (_, tag, _) = keys::split(key).expect("an encoded key has a tag");
         let block = Block::of(key, block_bytes(tag).expect("a row with owners has blocks"));
         let entry = at::Owned {
             owner,
-            tag: tag.into(),
+            tag: tag.0.into(),
             block,
         }
         .encode(space);
@@ -94,9 +89,9 @@ pub(crate) fn is_complete<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<bool
 pub(crate) struct OwnedRows<'a, V: View + ?Sized> {
     read: &'a Reader<'a, V>,
     owners: &'a [Owner],
-    tag: u8,
+    tag: Tag,
     /// The tag that the index lists, with the length of its blocks. `None` once no further block follows.
-    listed: Option<(u8, usize)>,
+    listed: Option<(Tag, usize)>,
     /// The next ranges, the last one first.
     ranges: Vec<Range<Vec<u8>>>,
     /// The first key that has not been read.
@@ -104,7 +99,7 @@ pub(crate) struct OwnedRows<'a, V: View + ?Sized> {
 }
 
 impl<'a, V: View + ?Sized> OwnedRows<'a, V> {
-    pub(crate) fn new(read: &'a Reader<'a, V>, owners: &'a [Owner], tag: u8, from: &[u8]) -> Result<Self, Fatal> {
+    pub(crate) fn new(read: &'a Reader<'a, V>, owners: &'a [Owner], tag: Tag, from: &[u8]) -> Result<Self, Fatal> {
         Self::of_parents(read, owners, (tag, tag), from)
     }
 
@@ -112,7 +107,7 @@ impl<'a, V: View + ?Sized> OwnedRows<'a, V> {
     pub(crate) fn of_parents(
         read: &'a Reader<'a, V>,
         owners: &'a [Owner],
-        (parent, tag): (u8, u8),
+        (parent, tag): (Tag, Tag),
         from: &[u8],
     ) -> Result<Self, Fatal> {
         let mut rows = Self::of_group(read, &KeyGroup::with_prefix(tag, &[]), from);
@@ -164,7 +159,7 @@ impl<'a, V: View + ?Sized> OwnedRows<'a, V> {
         let Some((listed, bytes)) = self.listed else {
             return Ok(());
         };
-        let (space, tag, mut blocks) = (self.read.space, u32::from(listed), BTreeSet::new());
+        let (space, tag, mut blocks) = (self.read.space, u32::from(listed.0), BTreeSet::new());
         for &Owner(owner) in self.owners.iter().chain([&Owner::ANYBODY]) {
             let from = at::Owned {
                 owner,
@@ -204,7 +199,7 @@ impl<'a, V: View + ?Sized> OwnedRows<'a, V> {
 /// 4 @1 swept
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct PruneOwners(Vec<(u64, u8, Block)>);
+pub struct PruneOwners(Vec<(u64, Tag, Block)>);
 
 impl PruneOwners {
     /// Checks the next entries, and returns a command if it finds unused ones. `from` is empty at first and after the last.
@@ -219,13 +214,14 @@ impl PruneOwners {
             .map_or(Vec::new(), |(last, _)| successor(last));
         for (key, _) in entries {
             let at::Owned { owner, tag, block } = RowKey::decode(&key)?;
-            unused.extend(is_empty(&read, tag as u8, block)?.then_some((owner, tag as u8, block)));
+            let tag = Tag(u16::try_from(tag).map_err(|_| Fatal::Corrupt(format!("malformed key: {key:02x?}")))?);
+            unused.extend(is_empty(&read, tag, block)?.then_some((owner, tag, block)));
         }
         Ok((!unused.is_empty()).then_some(Self(unused)))
     }
 }
 
-fn is_empty<V: View + ?Sized>(read: &Reader<'_, V>, tag: u8, block: Block) -> Result<bool, Fatal> {
+fn is_empty<V: View + ?Sized>(read: &Reader<'_, V>, tag: Tag, block: Block) -> Result<bool, Fatal> {
     let Some(bytes) = block_bytes(tag) else { return Ok(true) };
     Ok(read.first(&KeyGroup::with_prefix(tag, &block.0[..bytes]))?.is_none())
 }
@@ -251,7 +247,7 @@ impl Rules for PruneOwners {
             if is_empty(&context.read(), tag, block)? {
                 context.delete_invisible(at::Owned {
                     owner,
-                    tag: tag.into(),
+                    tag: tag.0.into(),
                     block,
                 });
             }

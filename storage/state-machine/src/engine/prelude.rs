@@ -13,6 +13,7 @@ pub(crate) use crate::engine::rejection::{Code, Fatal, Rejection, Stop, split_fa
 pub(crate) use crate::engine::rows::{
     MemberRow, MessageRow, RoomNameRow, RoomRow, RoomTailRow, Row, UserRoomRow, UserRow,
 };
+pub(crate) use crate::engine::tag::Tag;
 pub(crate) use crate::engine::view::{View, successor};
 pub(crate) use crate::ids::{Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
 pub(crate) use crate::lists::audit::{Audit, AuditAction, AuditDetail};

@@ -1,7 +1,7 @@
 //! The key layout of the state, and the row type under each key.
 //!
-//! Every key begins with the id of its space (4 bytes) and a tag (1 byte). A space is a partition of the store. Its id
-//! comes first so that a space can later move to its own Raft group. Numbers are big-endian, so that keys sort
+//! Every key begins with the id of its space (4 bytes) and a tag (1 or 3 bytes). A space is a partition of the store.
+//! Its id comes first so that a space can later move to its own Raft group. Numbers are big-endian, so that keys sort
 //! numerically. Text comes last in a key, so it needs no terminator and sorts as text.
 
 use std::fmt::{self, Debug};
@@ -11,6 +11,8 @@ use super::cleanup::CleanupTurnRow;
 use super::migration::MigrationRow;
 use super::owners;
 use super::retained::{RetainedMemberRow, RetainedRoomRow, RetainedUserRoomRow, RetainedUserRow};
+#[cfg(test)]
+use super::wide_row_tests::ExampleRow;
 use crate::access::bans::BanRow;
 use crate::access::content::decode_unrestricted;
 use crate::access::event_ids::Point;
@@ -98,6 +100,7 @@ use crate::engine::private_events::PrivateEventRow;
 use crate::engine::rejection::Fatal;
 use crate::engine::rows::*;
 use crate::engine::skipped::SkippedRow;
+use crate::engine::tag::Tag;
 use crate::feeds::audit::{AuditRow, AuditorsRow};
 use crate::feeds::changes::NamedRow;
 use crate::feeds::changes::index::{KindBlockRow, KindIndexStartRow};
@@ -134,7 +137,7 @@ use crate::undo::{DeletionRow, UndoRow};
 /// A row key, with the type of the row that is stored under it.
 pub(crate) trait RowKey<'a>: Copy + Debug {
     type Row: Row;
-    const TAG: u8;
+    const TAG: Tag;
 
     fn encode(&self, space: SpaceId) -> Vec<u8>;
 
@@ -168,11 +171,39 @@ macro_rules! plain_row {
     ($row:ident content) => {};
 }
 
+macro_rules! is_in_matrix {
+    () => {
+        false
+    };
+    (Matrix) => {
+        true
+    };
+}
+
+macro_rules! optional {
+    () => {
+        None
+    };
+    ($value:literal) => {
+        Some($value)
+    };
+}
+
+/// Returns the kind of a row: the one that its line names, or else a wide kind with the row's number.
+macro_rules! kind {
+    ($row:ident, $number:literal) => {
+        Kind::wide($number, stringify!($row))
+    };
+    ($row:ident, $number:literal, $kind:literal) => {
+        Kind::new($kind, stringify!($row))
+    };
+}
+
 macro_rules! keys {
     ($(
         $(#[$doc:meta])*
-        $key:ident $(<$key_lifetime:lifetime>)? { $($field:ident: $part:ty),* $(,)? } = $tag:literal, $row:ident = $kind:literal, $deleted_with:ident $(, $content:ident)?
-            $(=> $owners:ident / $block_bytes:literal)?;
+        $key:ident $(<$key_lifetime:lifetime>)? { $($field:ident: $part:ty),* $(,)? } = $tag:literal, $row:ident $(= $kind:literal)?, $deleted_with:ident $(, $content:ident)?
+            $(=> $owners:ident / $block_bytes:literal)? $(in $api:ident)? $(if $cfg:meta)?;
     )*) => {
         /// One struct for each type of key.
         pub mod at {
@@ -180,6 +211,7 @@ macro_rules! keys {
 
             $(
                 $(#[$doc])*
+                $(#[cfg($cfg)])?
                 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
                 pub struct $key $(<$key_lifetime>)? {
                     $(pub $field: $part,)*
@@ -190,13 +222,13 @@ macro_rules! keys {
         /// A key of any type, for code that scans the whole state.
         #[derive(Clone, Copy, PartialEq, Eq)]
         pub enum Key<'a> {
-            $($(#[$doc])* $key(at::$key $(<$key_lifetime>)?),)*
+            $($(#[$doc])* $(#[cfg($cfg)])? $key(at::$key $(<$key_lifetime>)?),)*
         }
 
         impl Debug for Key<'_> {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 match self {
-                    $(Key::$key(key) => key.fmt(f),)*
+                    $($(#[cfg($cfg)])? Key::$key(key) => key.fmt(f),)*
                 }
             }
         }
@@ -204,30 +236,41 @@ macro_rules! keys {
         impl<'a> Key<'a> {
             /// Decodes a key and its space. Returns `None` if the bytes are not a valid key.
             pub fn decode(bytes: &'a [u8]) -> Option<(SpaceId, Key<'a>)> {
-                let mut reader = Reader(bytes);
-                let space = SpaceId(reader.u32()?);
-                let key = match reader.take::<1>()?[0] {
-                    $($tag => Key::$key(at::$key { $($field: KeyField::read(&mut reader)?,)* }),)*
+                let (space, tag, fields) = split(bytes)?;
+                let mut reader = Reader(fields);
+                let key = match tag.0 {
+                    $($(#[cfg($cfg)])? $tag => Key::$key(at::$key { $($field: KeyField::read(&mut reader)?,)* }),)*
                     _ => return None,
                 };
                 reader.0.is_empty().then_some((space, key))
             }
+
+            /// Returns whether the row may be written only after the Matrix API has been enabled.
+            #[doc(hidden)]
+            pub fn needs_matrix(&self) -> bool {
+                match self {
+                    $($(#[cfg($cfg)])? Key::$key(_) => is_in_matrix!($($api)?),)*
+                }
+            }
         }
 
         $(
+            $(#[cfg($cfg)])?
             impl Row for $row {
-                const KIND: Kind = Kind::new($kind, stringify!($row));
+                const KIND: Kind = kind!($row, $tag $(, $kind)?);
             }
 
+            $(#[cfg($cfg)])?
             plain_row!($row $($content)?);
 
+            $(#[cfg($cfg)])?
             impl<'a> RowKey<'a> for at::$key $(<$key_lifetime>)? {
                 type Row = $row;
-                const TAG: u8 = $tag;
+                const TAG: Tag = Tag($tag);
 
                 fn encode(&self, space: SpaceId) -> Vec<u8> {
                     #[allow(unused_mut)]
-                    let mut writer = Writer::new(space, $tag);
+                    let mut writer = Writer::new(space, Tag($tag));
                     $(self.$field.write(&mut writer);)*
                     writer.0
                 }
@@ -246,6 +289,13 @@ macro_rules! keys {
 
         )*
 
+        /// Makes a number that stands twice a compile error, which names both rows.
+        #[expect(dead_code)]
+        #[repr(u16)]
+        enum UniqueNumbers {
+            $($key = $tag,)*
+        }
+
         #[cfg(test)]
         fn encode(key: &Key<'_>, space: SpaceId) -> Vec<u8> {
             match key {
@@ -253,26 +303,36 @@ macro_rules! keys {
             }
         }
 
-        const DELETED_WITH: &[(u8, DeletedWith)] = &[$(($tag, DeletedWith::$deleted_with)),*];
+        const DELETED_WITH: &[(Tag, DeletedWith)] = &[$($(#[cfg($cfg)])? (Tag($tag), DeletedWith::$deleted_with)),*];
 
-        /// The tags of the rows that have owners, each with the length of its blocks' prefix.
-        pub(crate) const OWNED: &[(u8, usize)] = &[$($(($tag, $block_bytes),)?)*];
+        /// Returns the length of a block's prefix, if the rows with this tag have owners.
+        pub(crate) fn block_bytes(tag: Tag) -> Option<usize> {
+            match tag.0 {
+                $($(#[cfg($cfg)])? $tag => optional!($($block_bytes)?),)*
+                _ => None,
+            }
+        }
 
         /// Like [`RowKey::owners`], for a row of any type.
         pub(crate) fn owners_of(key: Key<'_>, value: &[u8]) -> Result<Vec<Owner>, Fatal> {
-            Ok(match key {
-                $($(Key::$key(key) => owners::$owners(&key, &decode_unrestricted(value)?),)?)*
-                _ => Vec::new(),
-            })
+            match key {
+                $($(#[cfg($cfg)])? Key::$key(_key) => {
+                    $(return Ok(owners::$owners(&_key, &decode_unrestricted(value)?));)?
+                })*
+            }
+            Ok(Vec::new())
         }
     };
 }
 
-// The table of all keys. In each line, the first number is the key's tag, and the second is the kind of its row.
-// A tag is never reused, and a key's layout never changes. New rows share the kind 15, because the numbers are used up.
+// The table of all keys. A number is never reused, and a key's layout never changes.
+//
+// A new row has one number, the next free one from 256 on. It is both the tag of the key and the kind of the row. Rows
+// from before cluster version 7 have a tag and a kind of one byte each, and many of them share the kind 15.
 //
 // Only `access/content.rs` reads a row that is marked `content`. A row with `=> FUNCTION / N` has owners, which that
-// function in `owners.rs` returns. The index of owners lists it under the first N bytes of its fields.
+// function in `owners.rs` returns. The index of owners lists it under the first N bytes of its fields. A row that is
+// marked `in Matrix` is written only after the command `EnableMatrix`.
 keys! {
     /// The store's counters and its replicated clock: one row, written with every change.
     System {} = 0x01, SystemRow = 16, Nothing;
@@ -412,7 +472,7 @@ keys! {
     AccessToken { token: TokenHash } = 0x7d, AccessTokenRow = 15, Nothing;
     /// The OAuth codes that the user has given to apps.
     #[doc(hidden)]
-    AppCodes { user: UserId } = 0x9f, AppCodesRow = 15, User;
+    AppCodes { user: UserId } = 0x9f, AppCodesRow = 15, User in Matrix;
     /// A session that did not come from the user's issuer.
     #[doc(hidden)]
     OwnSignIn { user: UserId, began: Revision } = 0xaa, OwnSignInRow = 15, User;
@@ -461,10 +521,10 @@ keys! {
     Spreading { rev: Revision, user: UserId, subject: u32 } = 0x9e, SpreadingRow = 15, Nothing;
     /// A session that the application service with this token has opened.
     #[doc(hidden)]
-    ServiceSession { service: TokenHash, began: Revision } = 0x8c, ServiceSessionRow = 15, Nothing;
+    ServiceSession { service: TokenHash, began: Revision } = 0x8c, ServiceSessionRow = 15, Nothing in Matrix;
     /// The former token of a service, while it may still have sessions.
     #[doc(hidden)]
-    EndedService { service: TokenHash } = 0x8d, EndedServiceRow = 15, Nothing;
+    EndedService { service: TokenHash } = 0x8d, EndedServiceRow = 15, Nothing in Matrix;
     /// An app for phones, with its credentials.
     #[doc(hidden)]
     PushApp<'a> { name: &'a str } = 0x8e, PushAppRow = 15, Nothing;
@@ -495,13 +555,13 @@ keys! {
     Stays { room: RoomId, user: UserId } = 0x2b, StaysRow = 9, Room;
     /// The periods of a Matrix room's history visibility that have ended.
     #[doc(hidden)]
-    Periods { room: RoomId } = 0x69, PeriodsRow = 15, Room;
+    Periods { room: RoomId } = 0x69, PeriodsRow = 15, Room in Matrix;
     /// A message whose time is before that of an earlier message.
     #[doc(hidden)]
     Backdated { room: RoomId, at_ms: u64, seq: Seq } = 0x6e, BackdatedRow = 15, Room;
     /// A Matrix event that refers to `target`, and is neither `Related` nor an `Answer`.
     #[doc(hidden)]
-    Referrer { room: RoomId, list: u32, target: Point, point: Point } = 0x6f, ReferrerRow = 15, Room;
+    Referrer { room: RoomId, list: u32, target: Point, point: Point } = 0x6f, ReferrerRow = 15, Room in Matrix;
     /// The unfinished search for the stays that ended before cluster version 6.
     #[doc(hidden)]
     StaysBackfill {} = 0x2c, StaysBackfillRow = 10, Nothing;
@@ -548,13 +608,13 @@ keys! {
     PreviewsOn {} = 0xcc, PreviewsOnRow = 15, Nothing;
     /// The id of a Matrix upload whose bytes have not arrived yet.
     #[doc(hidden)]
-    Reservation { file: FileId } = 0xcd, ReservationRow = 15, Nothing;
+    Reservation { file: FileId } = 0xcd, ReservationRow = 15, Nothing in Matrix;
     /// A user's Matrix media that are no files here.
     #[doc(hidden)]
-    UserMedia { user: UserId } = 0xce, UserMediaRow = 15, User;
+    UserMedia { user: UserId } = 0xce, UserMediaRow = 15, User in Matrix;
     /// The options and the directories of an application service.
     #[doc(hidden)]
-    Bridge<'a> { id: &'a str } = 0xcf, BridgeRow = 15, Nothing;
+    Bridge<'a> { id: &'a str } = 0xcf, BridgeRow = 15, Nothing in Matrix;
 
     /// The reactions to a message, each with its count.
     Reactions { room: RoomId, seq: Seq } = 0x34, ReactionsRow = 42, Message, content;
@@ -632,16 +692,16 @@ keys! {
     Renaming { room: RoomId } = 0x5b, RenamingRow = 15, Room;
     /// The next of the earlier Matrix state events that an erasure in this revision has yet to read.
     #[doc(hidden)]
-    FormerState { room: RoomId, rev: Revision, point: Point } = 0x5c, FormerStateRow = 15, Room;
+    FormerState { room: RoomId, rev: Revision, point: Point } = 0x5c, FormerStateRow = 15, Room in Matrix;
     /// A user who waits for an invitation to a Matrix room.
     #[doc(hidden)]
-    Knock { room: RoomId, user: UserId } = 0x59, KnockRow = 15, Room;
+    Knock { room: RoomId, user: UserId } = 0x59, KnockRow = 15, Room in Matrix;
     /// The parts of a profile that a member has chosen for one Matrix room.
     #[doc(hidden)]
-    Nickname { room: RoomId, user: UserId } = 0x5a, NicknameRow = 15, Room;
+    Nickname { room: RoomId, user: UserId } = 0x5a, NicknameRow = 15, Room in Matrix;
     /// The Matrix room that this one has replaced.
     #[doc(hidden)]
-    Predecessor { room: RoomId } = 0x5d, PredecessorRow = 15, Room => predecessor / 8;
+    Predecessor { room: RoomId } = 0x5d, PredecessorRow = 15, Room => predecessor / 8 in Matrix;
 
     /// The schedule of backups, and the node that works on it.
     #[doc(hidden)]
@@ -669,13 +729,13 @@ keys! {
     FileMessage { room: RoomId, file: FileId, seq: Seq } = 0x2d, FileMessageRow = 11, Room;
     /// The files that a Matrix event names. `seq` is the message that the event belongs to, or 0.
     #[doc(hidden)]
-    EventFiles { room: RoomId, seq: Seq, point: Point } = 0x7e, EventFilesRow = 15, Room;
+    EventFiles { room: RoomId, seq: Seq, point: Point } = 0x7e, EventFilesRow = 15, Room in Matrix;
     /// Removed messages, from this one on, whose `EventFiles` have yet to be released.
     #[doc(hidden)]
-    EventRelease { room: RoomId, seq: Seq } = 0x0d, EventReleaseRow = 15, Room;
+    EventRelease { room: RoomId, seq: Seq } = 0x0d, EventReleaseRow = 15, Room in Matrix;
     /// The reverse index of `EventFiles`.
     #[doc(hidden)]
-    FileEvent { room: RoomId, file: FileId, point: Point } = 0x7f, FileEventRow = 15, Room;
+    FileEvent { room: RoomId, file: FileId, point: Point } = 0x7f, FileEventRow = 15, Room in Matrix;
     /// A deleted room that still has `RoomFile` rows.
     DroppedRoom { room: RoomId } = 0x75, DroppedRoomRow = 145, Nothing;
     /// The removal queue of files without references.
@@ -771,79 +831,79 @@ keys! {
     Incoming { room: RoomId, token: TokenHash } = 0xa4, IncomingRow = 204, Room => incoming_hook / 8;
 
     /// The server name of the Matrix API. The row is absent until that API is enabled.
-    Matrix {} = 0xd0, MatrixRow = 181, Nothing;
+    Matrix {} = 0xd0, MatrixRow = 181, Nothing in Matrix;
     /// The unfinished pass over the users and rooms from before the Matrix API was enabled.
-    MatrixBackfill {} = 0xd1, MatrixBackfillRow = 182, Nothing;
+    MatrixBackfill {} = 0xd1, MatrixBackfillRow = 182, Nothing in Matrix;
     /// A user's Matrix id. It outlives the account, unless the user is erased.
-    MatrixUser { user: UserId } = 0xd2, MatrixUserRow = 183, Nothing;
+    MatrixUser { user: UserId } = 0xd2, MatrixUserRow = 183, Nothing in Matrix;
     /// Maps the hash of a Matrix id's local part to its user.
-    Localpart { hash: TokenHash } = 0xd3, LocalpartRow = 184, Nothing;
+    Localpart { hash: TokenHash } = 0xd3, LocalpartRow = 184, Nothing in Matrix;
     /// The counters of a room's timeline. The row outlives the room, and then marks it as deleted.
-    MatrixRoom { room: RoomId } = 0xd4, MatrixRoomRow = 185, Nothing;
+    MatrixRoom { room: RoomId } = 0xd4, MatrixRoomRow = 185, Nothing in Matrix;
     /// A Matrix event that is not a message.
-    Timeline { room: RoomId, point: Point } = 0xd5, TimelineRow = 186, Room, content => matrix_event / 15;
+    Timeline { room: RoomId, point: Point } = 0xd5, TimelineRow = 186, Room, content => matrix_event / 15 in Matrix;
     /// A room's current state event. `name` holds its type and its state key.
-    RoomState<'a> { room: RoomId, name: &'a str } = 0xd6, RoomStateRow = 187, Room;
+    RoomState<'a> { room: RoomId, name: &'a str } = 0xd6, RoomStateRow = 187, Room in Matrix;
     /// An index of the state events in a timeline.
-    StateLog { room: RoomId, point: Point } = 0xd7, StateLogRow = 188, Room;
+    StateLog { room: RoomId, point: Point } = 0xd7, StateLogRow = 188, Room in Matrix;
     /// What a message's Matrix event shows, if the message's row does not.
-    Original { room: RoomId, seq: Seq } = 0xd8, OriginalRow = 189, Message, content => original / 15;
+    Original { room: RoomId, seq: Seq } = 0xd8, OriginalRow = 189, Message, content => original / 15 in Matrix;
     /// The content of an edit, a reaction or another event that refers to the message.
-    Related { room: RoomId, seq: Seq, relation: u32, point: Point } = 0xd9, RelatedRow = 190, Message, content => related / 15;
+    Related { room: RoomId, seq: Seq, relation: u32, point: Point } = 0xd9, RelatedRow = 190, Message, content => related / 15 in Matrix;
     /// The events of one user's reactions to a message.
-    Annotations { room: RoomId, seq: Seq, user: UserId } = 0xda, AnnotationsRow = 191, Message;
+    Annotations { room: RoomId, seq: Seq, user: UserId } = 0xda, AnnotationsRow = 191, Message in Matrix;
     /// A user's Matrix membership. It outlives the native one, and the room.
-    MatrixMember { user: UserId, room: RoomId } = 0xdb, MatrixMemberRow = 192, User;
+    MatrixMember { user: UserId, room: RoomId } = 0xdb, MatrixMemberRow = 192, User in Matrix;
     /// A member's Matrix receipts.
-    MatrixReceipts { room: RoomId, user: UserId } = 0xdc, MatrixReceiptsRow = 193, Room;
+    MatrixReceipts { room: RoomId, user: UserId } = 0xdc, MatrixReceiptsRow = 193, Room in Matrix;
     /// A member's private receipts in threads that newer receipts have replaced.
     #[doc(hidden)]
-    ReplacedReceipts { room: RoomId, user: UserId } = 0x44, ReplacedReceiptsRow = 15, Room;
+    ReplacedReceipts { room: RoomId, user: UserId } = 0x44, ReplacedReceiptsRow = 15, Room in Matrix;
     /// An item of a user's account data. Room 0 stands for the items that belong to no room.
-    AccountData<'a> { user: UserId, room: RoomId, kind: &'a str } = 0xdd, AccountDataRow = 194, User => account_data / 16;
+    AccountData<'a> { user: UserId, room: RoomId, kind: &'a str } = 0xdd, AccountDataRow = 194, User => account_data / 16 in Matrix;
     /// The event that a device sent under a transaction id, keyed by the day on the replicated clock.
-    SentTransaction { day: u64, hash: TokenHash } = 0xde, SentTransactionRow = 195, Nothing;
+    SentTransaction { day: u64, hash: TokenHash } = 0xde, SentTransactionRow = 195, Nothing in Matrix;
     /// Maps a Matrix alias to its room.
-    Alias<'a> { alias: &'a str } = 0xdf, AliasRow = 196, Nothing => alias / 1;
+    Alias<'a> { alias: &'a str } = 0xdf, AliasRow = 196, Nothing => alias / 1 in Matrix;
     /// The reverse index of `Alias`.
-    RoomAlias<'a> { room: RoomId, alias: &'a str } = 0xe0, RoomAliasRow = 197, Room;
+    RoomAlias<'a> { room: RoomId, alias: &'a str } = 0xe0, RoomAliasRow = 197, Room in Matrix;
     /// Marks a room that is in the Matrix directory.
-    Published { room: RoomId } = 0xe1, PublishedRow = 198, Room;
+    Published { room: RoomId } = 0xe1, PublishedRow = 198, Room in Matrix;
     /// A device of a Matrix client, by its id. The keys below name a device by the revision that created it.
-    MatrixDevice<'a> { user: UserId, device: &'a str } = 0xe2, DeviceRow = 148, User;
+    MatrixDevice<'a> { user: UserId, device: &'a str } = 0xe2, DeviceRow = 148, User in Matrix;
     /// Maps the hash of a token to its device. The row outlives an expired session.
-    DeviceToken { token: TokenHash } = 0xe3, DeviceTokenRow = 149, Nothing;
+    DeviceToken { token: TokenHash } = 0xe3, DeviceTokenRow = 149, Nothing in Matrix;
     /// A one-time key. `queue` is an index into the device's `KeyCounts`.
-    OneTimeKey { user: UserId, device: Revision, queue: u32, number: u64 } = 0xe4, OneTimeKeyRow = 150, User;
+    OneTimeKey { user: UserId, device: Revision, queue: u32, number: u64 } = 0xe4, OneTimeKeyRow = 150, User in Matrix;
     /// The numbers of a device's one-time keys.
-    KeyCounts { user: UserId, device: Revision } = 0xe5, KeyCountsRow = 151, User;
+    KeyCounts { user: UserId, device: Revision } = 0xe5, KeyCountsRow = 151, User in Matrix;
     /// The one-time keys that a device has uploaded last.
-    UploadedKeys { user: UserId, device: Revision } = 0xe6, UploadedKeysRow = 152, User;
+    UploadedKeys { user: UserId, device: Revision } = 0xe6, UploadedKeysRow = 152, User in Matrix;
     /// A message that waits for a device.
-    ToDevice { user: UserId, device: Revision, rev: Revision } = 0xe7, ToDeviceRow = 153, User => to_device / 8;
+    ToDevice { user: UserId, device: Revision, rev: Revision } = 0xe7, ToDeviceRow = 153, User => to_device / 8 in Matrix;
     /// The size of one sender's messages that wait for a device. Root stands for all senders.
-    InboxSize { user: UserId, device: Revision, sender: UserId } = 0xe8, InboxSizeRow = 154, User;
+    InboxSize { user: UserId, device: Revision, sender: UserId } = 0xe8, InboxSizeRow = 154, User in Matrix;
     /// A user's cross-signing keys.
-    SigningKeys { user: UserId } = 0xe9, SigningKeysRow = 155, User;
+    SigningKeys { user: UserId } = 0xe9, SigningKeysRow = 155, User in Matrix;
     /// The user's signature of another user's master key.
-    UserSignature { user: UserId, other: UserId } = 0xea, UserSignatureRow = 156, User => signature / 8;
+    UserSignature { user: UserId, other: UserId } = 0xea, UserSignatureRow = 156, User => signature / 8 in Matrix;
     /// The last change of a member's devices or keys.
-    KeyChange { room: RoomId, rev: Revision, user: UserId } = 0xeb, KeyChangeRow = 157, Room;
+    KeyChange { room: RoomId, rev: Revision, user: UserId } = 0xeb, KeyChangeRow = 157, Room in Matrix;
     /// The revision of the member's `KeyChange` row.
     #[doc(hidden)]
-    LastKeyChange { room: RoomId, user: UserId } = 0xf3, LastKeyChangeRow = 15, Room;
+    LastKeyChange { room: RoomId, user: UserId } = 0xf3, LastKeyChangeRow = 15, Room in Matrix;
     /// The versions of a user's key backup.
-    KeyBackups { user: UserId } = 0xec, KeyBackupsRow = 158, User;
+    KeyBackups { user: UserId } = 0xec, KeyBackupsRow = 158, User in Matrix;
     /// A key in a backup. `name` holds the ids of its room and its session.
-    BackupKey<'a> { user: UserId, version: u64, name: &'a str } = 0xed, BackupKeyRow = 159, User;
+    BackupKey<'a> { user: UserId, version: u64, name: &'a str } = 0xed, BackupKeyRow = 159, User in Matrix;
     /// A user's pushers.
-    Pushers { user: UserId } = 0xee, PushersRow = 137, Nothing;
+    Pushers { user: UserId } = 0xee, PushersRow = 137, Nothing in Matrix;
     /// The users who have a pusher for one phone, keyed by the hash of its app id and push key.
-    PusherUsers { hash: TokenHash } = 0xef, PusherUsersRow = 138, Nothing;
+    PusherUsers { hash: TokenHash } = 0xef, PusherUsersRow = 138, Nothing in Matrix;
     /// The application services.
-    AppServices {} = 0xf0, AppServicesRow = 139, Nothing;
+    AppServices {} = 0xf0, AppServicesRow = 139, Nothing in Matrix;
     /// How far an application service has got its events.
-    ServiceProgress<'a> { id: &'a str } = 0xf1, ServiceProgressRow = 199, Nothing;
+    ServiceProgress<'a> { id: &'a str } = 0xf1, ServiceProgressRow = 199, Nothing in Matrix;
 
     /// The changes that one log entry made, keyed by the entry's first revision.
     Journal { rev: Revision } = 0x60, JournalRow = 39, Nothing;
@@ -862,6 +922,9 @@ keys! {
     Hour { hour: u64 } = 0x62, HourRow = 63, Nothing;
     /// The position up to which a named reader has read the journal of changes.
     Place<'a> { name: &'a str } = 0x61, CursorRow = 41, Nothing;
+
+    /// A note of a user on a message. Only the tests of rows with numbers of two bytes have it.
+    Example { room: RoomId, seq: Seq, user: UserId } = 300, ExampleRow, Message => example / 16 if test;
 }
 
 /// An item in the expiry queue.
@@ -915,7 +978,7 @@ pub(crate) fn split_joined(text: &str) -> Result<(&str, &str), Fatal> {
 /// A contiguous range of keys: all keys of one type, or those that begin with the same fields.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct KeyGroup {
-    pub(crate) tag: u8,
+    pub(crate) tag: Tag,
     first: Vec<u8>,
 }
 
@@ -941,12 +1004,12 @@ impl KeyGroup {
     }
 
     /// Selects the keys whose encoded fields begin with `prefix`.
-    pub(crate) fn with_prefix(tag: u8, prefix: &[u8]) -> Self {
+    pub(crate) fn with_prefix(tag: Tag, prefix: &[u8]) -> Self {
         let first = prefix.to_vec();
         Self { tag, first }
     }
 
-    fn with_tag(tag: u8, first: impl KeyPrefix) -> Self {
+    fn with_tag(tag: Tag, first: impl KeyPrefix) -> Self {
         let mut writer = Writer(Vec::new());
         first.write_first(&mut writer);
         Self { tag, first: writer.0 }
@@ -979,19 +1042,31 @@ pub(crate) fn of_room(room: RoomId) -> impl Iterator<Item = KeyGroup> {
 
 /// Returns the room with which the row under an encoded key is deleted, if there is one.
 pub(crate) fn room_of(key: &[u8]) -> Option<RoomId> {
-    let mut reader = Reader(key);
-    let [_, _, _, _, tag] = reader.take()?;
-    let room = RoomId(reader.u64()?);
+    let (_, tag, fields) = split(key)?;
+    let room = RoomId(Reader(fields).u64()?);
     of_room(room).any(|group| group.tag == tag).then_some(room)
 }
 
+/// Returns the tags of the rows that have owners, in the order of the table.
+pub(crate) fn owned() -> impl Iterator<Item = Tag> {
+    let tags = DELETED_WITH.iter().map(|(tag, _)| *tag);
+    tags.filter(|tag| block_bytes(*tag).is_some())
+}
+
+/// Splits an encoded key into its space, its tag and its fields.
+pub(crate) fn split(key: &[u8]) -> Option<(SpaceId, Tag, &[u8])> {
+    let (space, rest) = key.split_first_chunk()?;
+    let (tag, fields) = Tag::read(rest)?;
+    Some((SpaceId(u32::from_be_bytes(*space)), tag, fields))
+}
+
 /// Returns the tags of the rows that are deleted when a message is redacted.
-pub(crate) fn parts_of_message() -> impl Iterator<Item = u8> {
+pub(crate) fn parts_of_message() -> impl Iterator<Item = Tag> {
     // These rows count references, so they are released one by one.
     deleted_with_message().chain([at::EventFiles::TAG])
 }
 
-fn deleted_with_message() -> impl Iterator<Item = u8> {
+fn deleted_with_message() -> impl Iterator<Item = Tag> {
     let theirs = DELETED_WITH
         .iter()
         .filter(|(_, deleted_with)| *deleted_with == DeletedWith::Message);
@@ -1017,7 +1092,7 @@ pub(crate) fn of_threads(space: SpaceId, room: RoomId, from: Seq, to: Seq) -> [R
 }
 
 /// Returns the range of the keys that begin with the room and one of the seqs.
-pub(crate) fn seq_range(space: SpaceId, tag: u8, room: RoomId, seqs: Range<Seq>) -> Range<Vec<u8>> {
+pub(crate) fn seq_range(space: SpaceId, tag: Tag, room: RoomId, seqs: Range<Seq>) -> Range<Vec<u8>> {
     let key_of = |seq: Seq| KeyGroup::with_tag(tag, (room, seq)).range(space).start;
     key_of(seqs.start)..key_of(seqs.end)
 }
@@ -1193,7 +1268,7 @@ fn after_prefix(prefix: &[u8]) -> Vec<u8> {
         }
         end.pop();
     }
-    unreachable!("a prefix has a tag, and no tag is 255")
+    unreachable!("a prefix begins with a space, and the largest id of a space is never assigned")
 }
 
 /// The initial capacity of a key's buffer. Most keys fit: names are usually short, and a `ClientId` key is often 21
@@ -1203,10 +1278,10 @@ const KEY_BYTES_TYPICAL: usize = 64;
 pub(crate) struct Writer(Vec<u8>);
 
 impl Writer {
-    fn new(space: SpaceId, tag: u8) -> Self {
+    fn new(space: SpaceId, tag: Tag) -> Self {
         let mut bytes = Vec::with_capacity(KEY_BYTES_TYPICAL);
         bytes.extend_from_slice(&space.0.to_be_bytes());
-        bytes.push(tag);
+        tag.write(&mut bytes);
         Self(bytes)
     }
 
@@ -1433,6 +1508,14 @@ mod tests {
         let (room, user) = (RoomId(2), UserId(3));
         assert_eq!(hex(Key::System(at::System {})), "0000000101");
         assert_eq!(hex(Key::Timers(at::Timers {})), "0000000103");
+        assert_eq!(
+            hex(Key::Example(at::Example {
+                room,
+                seq: Seq(4),
+                user
+            })),
+            "00000001ff012c000000000000000200000000000000040000000000000003"
+        );
         let (lock, since) = (LockId(4), Revision(5));
         for (what, bytes) in [
             (Expiring::Lock(lock), "010000000000000004"),

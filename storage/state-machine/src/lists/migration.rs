@@ -8,7 +8,7 @@ use crate::engine::owner_index::{self, OwnedRows};
 use crate::engine::prelude::*;
 use crate::engine::version::OWNERS;
 use crate::engine::view::Pair;
-use crate::lists::keys::{self, Key, OWNED};
+use crate::lists::keys::{self, Key};
 use crate::matrix;
 
 /// A step ends once it has read this many bytes. A row counts for a minimum, and for more if it has caused a change.
@@ -17,19 +17,19 @@ const ROW_BYTES_MIN: usize = 512;
 const CHANGE_BYTES_MIN: usize = 16 << 10;
 
 /// Files come after all that can name them. Blocks come last, so that a pass can begin with them.
-const LAST_TAGS: [u8; 2] = [at::File::TAG, at::Blocked::TAG];
+const LAST_TAGS: [Tag; 2] = [at::File::TAG, at::Blocked::TAG];
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct MigrationRow {
-    tag: u8,
+    tag: Tag,
     /// The first key that has not been read.
     from: Vec<u8>,
 }
 
-/// Begins the pass, unless the store has never had a user or a room.
+/// Begins the pass at the first rows of [`keys::owned`], unless the store has never had a user or a room.
 pub(crate) fn begin<V: View>(context: &mut Context<'_, V>) {
     if context.system.next_user > UserId(1) || context.system.next_room > RoomId(1) {
-        store(context, OWNED[0].0, Vec::new());
+        store(context, at::User::TAG, Vec::new());
     }
 }
 
@@ -43,7 +43,7 @@ pub(crate) fn repeat_for_blocks<V: View>(context: &mut Context<'_, V>) -> Result
     Ok(())
 }
 
-fn store<V: View>(context: &mut Context<'_, V>, tag: u8, from: Vec<u8>) {
+fn store<V: View>(context: &mut Context<'_, V>, tag: Tag, from: Vec<u8>) {
     context.put_invisible(at::Migration {}, &MigrationRow { tag, from });
 }
 
@@ -53,7 +53,7 @@ pub(crate) fn step<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
         return Ok(());
     };
     let (has_matrix, mut bytes) = (context.read().row(at::Matrix {})?.is_some(), 0);
-    let tags = OWNED.iter().map(|(tag, _)| *tag).filter(|tag| !LAST_TAGS.contains(tag));
+    let tags = keys::owned().filter(|tag| !LAST_TAGS.contains(tag));
     for tag in tags.chain(LAST_TAGS).skip_while(|tag| *tag != task.tag) {
         let (group, mut from) = (KeyGroup::with_prefix(tag, &[]), std::mem::take(&mut task.from));
         while let Some(rows) = next_rows(context, &group, &from)? {

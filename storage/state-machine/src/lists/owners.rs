@@ -153,6 +153,11 @@ pub(super) fn signature(key: &at::UserSignature, _: &RowOf<at::UserSignature>) -
     vec![Owner::user(key.other)]
 }
 
+#[cfg(test)]
+pub(super) fn example(key: &at::Example, _: &RowOf<at::Example>) -> Vec<Owner> {
+    vec![Owner::user(key.user)]
+}
+
 fn named(names: impl IntoIterator<Item: AsRef<str>>) -> Vec<Owner> {
     let names = names
         .into_iter()

@@ -54,7 +54,7 @@ pub(crate) struct Targets {
     matrix_ids: ErasedIds,
     version: u32,
     /// A run of messages, and the tags under which any of them has parts. It saves searching for each message's parts.
-    parts: Option<(RoomId, Range<Seq>, Vec<u8>)>,
+    parts: Option<(RoomId, Range<Seq>, Vec<Tag>)>,
 }
 
 impl Targets {
@@ -94,7 +94,7 @@ impl Targets {
     }
 
     /// Returns the tags under which the message may have parts.
-    fn parts_of<V: View>(&mut self, context: &Context<'_, V>, room: RoomId, seq: Seq) -> Result<Vec<u8>, Fatal> {
+    fn parts_of<V: View>(&mut self, context: &Context<'_, V>, room: RoomId, seq: Seq) -> Result<Vec<Tag>, Fatal> {
         if let Some((known, seqs, tags)) = &self.parts
             && *known == room
             && seqs.contains(&seq)
@@ -228,6 +228,8 @@ pub(crate) fn groups(version: u32) -> Vec<KeyGroup> {
         KeyGroup::all::<at::UserSignature>(),
     ]);
     groups.extend((version >= UNDO).then(KeyGroup::all::<at::RetainedRoom>));
+    #[cfg(test)]
+    groups.push(KeyGroup::all::<at::Example>());
     groups
 }
 
@@ -302,6 +304,8 @@ pub(crate) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
             targets.has(key.caller) || (is_refusal && targets.occur_in(value))
         }
         Key::Audit(_) => targets.occur_in(value),
+        #[cfg(test)]
+        Key::Example(key) => targets.has(key.user),
         _ => targets.matrix_ids.is_trace(key, value)?,
     })
 }
@@ -372,6 +376,8 @@ pub(crate) fn remove<V: View>(
         })?,
         Key::Dedup(key) => dedup::forget(context, key, &decode_unrestricted(value)?),
         Key::Audit(key) => context.delete_invisible(key),
+        #[cfg(test)]
+        Key::Example(key) => context.delete_invisible(key),
         _ => targets.matrix_ids.remove(context, key, value)?,
     }
     Ok(())

@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
+use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::engine::view::Change;
 use quorate_state_machine::limits::{DEDUP_RECORDS_MAX, LOCKS_MAX};
 use quorate_state_machine::names::valid_name;
@@ -139,7 +140,18 @@ pub(crate) fn read(folder: &Path) -> Vec<(String, Vec<Entry>)> {
 }
 
 fn hash(entries: &[Entry], version: u32) -> u128 {
-    run(entries, version, &mut |_, _| {}).hash()
+    let world = run(entries, version, &mut |_, _| {});
+    assert_no_early_matrix_rows(&world);
+    world.hash()
+}
+
+/// Checks that a state without the Matrix API has none of its rows.
+fn assert_no_early_matrix_rows(world: &World) {
+    let view = world.memory.snapshot();
+    let keys = || view.iter().map(|(key, _)| Key::decode(key).unwrap().1);
+    if !keys().any(|key| matches!(key, Key::Matrix(_))) {
+        assert_eq!(keys().find(Key::needs_matrix), None);
+    }
 }
 
 /// Returns the state after applying the entries at a cluster version. Skips commands that would raise the version
