@@ -34,6 +34,7 @@ use quorate_state_machine::planted::{Bug, is_planted};
 use quorate_state_machine::{
     AnyQuery, Command, Envelope, Fatal, Outcome, Position, Revision, RunId, SpaceId, Topic, View, WaiterNode,
 };
+use quorate_storage::hold_points::HoldPoint;
 use quorate_storage::log::LogId;
 use quorate_storage::state::StateStore;
 use quorate_storage::{block_in_place, block_in_place_if};
@@ -47,6 +48,7 @@ use crate::clock::{Clock, WallClock};
 use crate::cluster::admin::unexpected;
 use crate::cluster::builds::Builds;
 use crate::cluster::failover::Failover;
+use crate::cluster::first_version::FirstVersion;
 use crate::cluster::leadership::contact::LeaderContact;
 use crate::cluster::leadership::preferred::Preferred;
 use crate::cluster::own_auth::OwnAuth;
@@ -158,6 +160,7 @@ pub struct NodeCore<S: StateStore> {
     pub(crate) erasure: ErasureProgress,
     /// The cluster versions that this build supports.
     pub versions: Supported,
+    pub(crate) first_version: FirstVersion,
     pub clock: Clock,
     /// The id of this process. It changes at every restart.
     pub run: RunId,
@@ -582,6 +585,7 @@ impl<S: StateStore> Replica for NodeCore<S> {
             let weight = Weight::of_decoded(Some(&envelope), encoded.len());
             drop(envelope);
             let outcome = self.write_until(encoded.into(), Some(weight), options, is_over).await?;
+            HoldPoint::WriteApplied.reach().await;
             let position = Position::after(outcome.epoch, SpaceId::MAIN, outcome.revision);
             Ok(WriteResult { outcome, position })
         })

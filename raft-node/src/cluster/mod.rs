@@ -9,6 +9,7 @@ pub(crate) mod builds;
 mod doctor;
 pub(crate) mod enforcement;
 pub mod failover;
+pub(crate) mod first_version;
 pub mod join;
 pub mod leadership;
 pub(crate) mod own_auth;

@@ -10,6 +10,7 @@ use quorate_storage::state::StateStore;
 use crate::backup::checkpoints::release_expired_backups;
 use crate::cluster::address_change::log_unreachable_peers;
 use crate::cluster::failover::{keep_connections_open, watch_leader};
+use crate::cluster::first_version::limit_wait_for_version;
 use crate::cluster::leadership::preference::follow_preference;
 use crate::cluster::reconfiguration::drive_membership_changes;
 use crate::cluster::reports::collect_reports_regularly;
@@ -74,6 +75,7 @@ impl<L: LogStore, S: StateStore> BackgroundTasks<L, S> {
         }
         core.spawn("looking for a leader", log_unreachable_peers(node()));
         core.spawn("watching the leader", watch_leader(node()));
+        core.spawn("waiting for the first version", limit_wait_for_version(node()));
         if core.pool.transport.is_slow_to_open() {
             core.spawn("keeping connections ready", keep_connections_open(node()));
         }

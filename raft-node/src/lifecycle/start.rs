@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 use crate::backup::checkpoints::Backups;
 use crate::clock::{Clock, WallClock};
 use crate::cluster::failover::Failover;
+use crate::cluster::first_version::FirstVersion;
 use crate::cluster::join::{JoinMode, join_as};
 use crate::cluster::leadership::LeaderContact;
 use crate::cluster::own_auth::OwnAuth;
@@ -249,6 +250,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             snapshots: snapshots.clone(),
             erasure: ErasureProgress::default(),
             versions,
+            first_version: FirstVersion::new(tail),
             incoming_dir: snapshot_dir,
             tls: config.tls.clone(),
             stopping: CancellationToken::new(),

@@ -1,6 +1,6 @@
 //! Runs a cluster in this process, with real sockets between the nodes and in-memory stores.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -17,6 +17,7 @@ use raft_node::config::{Config, InitialMember};
 use raft_node::lifecycle::start::{OnClusterId, Parts, start};
 use raft_node::metrics::Metrics;
 use raft_node::node::NodeCore;
+use raft_node::raft::types::Member;
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
@@ -76,6 +77,26 @@ impl Cluster {
         let mut cluster = Self::empty();
         cluster.on_cluster_id = Arc::new(|_| anyhow::bail!("the disk has failed"));
         cluster.start_nodes(size).await
+    }
+
+    /// Starts a cluster of three whose third node died right after the first one had found it.
+    pub(crate) async fn start_with_silent_member() -> Self {
+        let mut cluster = Self::empty();
+        let listeners = [cluster.listen(1).await, cluster.listen(2).await];
+        drop(cluster.listen(3).await);
+        for (id, listener) in (1..).zip(listeners) {
+            cluster.start_node(id, listener).await;
+        }
+        let member = |initial: &InitialMember| Member {
+            peer_addr: initial.peer_addr.clone(),
+            client_url: initial.client_url.clone(),
+            store_id: u128::from(initial.id) * 1000,
+            replaces: None,
+            is_replica: false,
+        };
+        let members: BTreeMap<_, _> = cluster.members.iter().map(|it| (it.id, member(it))).collect();
+        cluster.nodes[0].core.raft.initialize(members).await.unwrap();
+        cluster
     }
 
     fn empty() -> Self {

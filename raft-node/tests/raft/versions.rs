@@ -2,8 +2,9 @@
 
 use std::path::Path;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use futures::future::join_all;
 use openraft::storage::RaftStateMachine;
 use prometheus::Registry;
 use quorate_service::replica::{AdminError, ChangeStep, Replica};
@@ -17,7 +18,7 @@ use raft_node::raft::snapshots::{SnapshotMeta, Snapshots};
 use raft_node::raft::state_machine::Machine;
 use raft_node::raft::watchers::Watchers;
 
-use crate::cluster::{Cluster, create_room, default_deadline, until};
+use crate::cluster::{Cluster, Node, create_room, default_deadline, until};
 use crate::membership::new_node;
 
 /// Long enough for the leader to poll the members several times, which it does at least twice a second. Sleeping is the
@@ -42,6 +43,60 @@ async fn the_version_rises_once_when_all_nodes_support_it() {
     let written = cluster.nodes[0].write(create_room("lobby")).await.unwrap();
     assert_eq!(written.outcome.revision.0, 1, "the first change that clients see");
     cluster.assert_equal_states().await;
+    cluster.stop().await;
+}
+
+/// The longest time for which a new cluster waits for its version.
+const FIRST_VERSION_WAIT: Duration = Duration::from_secs(5);
+const NOT_RAISED: &str = "the new cluster has not raised its version yet";
+
+/// Waits until the node is ready, and returns its cluster version at that moment.
+async fn version_when_ready(node: &Node) -> u32 {
+    let version = || node.core.readiness().ok().map(|()| node.core.applied.borrow().version);
+    until("the node is ready", version).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_cluster_is_ready_once_its_version_has_risen() {
+    let cluster = Cluster::start(3).await;
+    let versions = join_all(cluster.nodes.iter().map(version_when_ready)).await;
+    assert_eq!(versions, [VERSION_MAX; 3]);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_silent_member_delays_only_the_first_readiness() {
+    let began = Instant::now();
+    let mut cluster = Cluster::start_with_silent_member().await;
+    let follower = 1 - cluster.leader().await;
+    let reason = || {
+        cluster.nodes[follower]
+            .core
+            .readiness()
+            .err()
+            .filter(|why| why == NOT_RAISED)
+    };
+    until("the node says what it waits for", reason).await;
+    assert_eq!(version_when_ready(&cluster.nodes[follower]).await, 1);
+    assert!(began.elapsed() >= FIRST_VERSION_WAIT);
+
+    cluster.restart(follower, MemoryState::new()).await;
+    until("the restarted node is ready", || {
+        let readiness = cluster.nodes[follower].core.readiness();
+        assert_ne!(readiness, Err(NOT_RAISED.to_owned()));
+        readiness.ok()
+    })
+    .await;
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_cluster_does_not_wait_for_a_version_that_a_member_lacks() {
+    let cluster = Cluster::start_mixed(3, &[3]).await;
+    cluster.leader().await;
+    let began = Instant::now();
+    assert_eq!(join_all(cluster.nodes.iter().map(version_when_ready)).await, [1; 3]);
+    assert!(began.elapsed() < FIRST_VERSION_WAIT / 2, "the nodes waited in vain");
     cluster.stop().await;
 }
 
