@@ -82,9 +82,9 @@ fn filter_offset(table: &[u8]) -> Option<u64> {
     Some(size.iter().rfold(0, |size, byte| size << 7 | u64::from(byte & 0x7f)))
 }
 
-/// Damages the filter of the largest table in a node's state.
-pub fn damage_filter(data: &Path) -> Result<()> {
-    let (table, _) = largest_table(&data.join("state")).context("the state has no table")?;
+/// Damages the filter of the largest table below `dir`.
+pub fn damage_filter(dir: &Path) -> Result<()> {
+    let (table, _) = largest_table(dir).context("there is no table")?;
     let offset = filter_offset(&fs::read(&table)?).context("the table is unfinished")?;
     Ok(flip_bits(&table, offset, 1)?)
 }

@@ -249,9 +249,7 @@ async fn run_settings(
         .accounts(settings.accounts)
         .receiver(workloads.iter().any(|workload| workload.needs_receiver()));
     let cluster = if needs_self_repair(&settings.nemeses) {
-        let cluster = self_repair::configure(options, &settings.nemeses).start().await?;
-        cluster.wait_version(quorate_torture::CLUSTER_VERSION).await?;
-        cluster
+        self_repair::configure(options, &settings.nemeses).start().await?
     } else {
         options.for_faults(isolation).named_peers().start().await?
     };

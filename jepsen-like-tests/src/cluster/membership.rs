@@ -1,5 +1,7 @@
 //! Changes the membership as an operator would (add, remove, replace, transfer leadership), and queries the result.
 
+mod snapshots;
+
 use std::sync::Arc;
 use std::time::Duration;
 

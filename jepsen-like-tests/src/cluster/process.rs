@@ -1,5 +1,7 @@
 //! Starts, signals, stops and restarts one `quorate serve` process.
 
+mod hold_points;
+
 use std::ffi::OsStr;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom};
@@ -63,6 +65,7 @@ impl Process {
         command
             .args(&words[1..])
             .args(&self.args)
+            .env(hold_points::VARIABLE, self.hold_folder())
             .stdin(Stdio::null())
             .stdout(log.try_clone()?)
             .stderr(log)

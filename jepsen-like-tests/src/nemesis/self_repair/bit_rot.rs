@@ -50,7 +50,7 @@ impl Fault for BitRot {
         let (id, node) = (victim.id, cluster.node(victim.id));
         let round = Round::begin(cluster, victim);
         if largest_table(&node.data().join("state")).is_none() {
-            round.take_snapshot(id).await?;
+            cluster.complete_snapshot(id, round.time_left()).await?;
         }
         // The node may delete the file at any moment.
         let Some((name, offset, damaged)) = flip_any(node.data(), rng) else {

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::Round;
+use super::{Moment, Round, hold_scrubber};
 use crate::chat::fill;
 use crate::cluster::Cluster;
 use crate::data_files::{damage_filter, falsify_backup, find_text};
@@ -31,13 +31,14 @@ impl Fault for DamagedBackup {
             return Ok(None);
         };
         let id = victim.id;
+        let scrubber = hold_scrubber(cluster, id).await?;
         let (round, seed) = (Round::begin(cluster, victim), rng.random::<u64>());
         let room = format!("archive-{seed:x}");
         cluster.create_room(id, &room).await?;
         fill(cluster, id, &room, 1 << 20, seed).await?;
-        round.take_snapshot(id).await?;
+        cluster.complete_snapshot(id, round.time_left()).await?;
         // A compaction may be writing or deleting the table.
-        if damage_filter(cluster.node(id).data()).is_err() {
+        if damage_filter(&cluster.node(id).data().join("state")).is_err() {
             return Ok(None);
         }
         let destination = tempfile::tempdir_in(cluster.folder())?;
@@ -51,6 +52,7 @@ impl Fault for DamagedBackup {
         };
         let healed = async {
             let made = run("create").await?;
+            drop(scrubber);
             ensure!(made.status.success(), "no node gave a backup: {made:?}");
             let verified = run("verify").await?;
             ensure!(verified.status.success(), "the damage got into a backup: {verified:?}");
@@ -62,9 +64,13 @@ impl Fault for DamagedBackup {
                 refusal.contains("damaged data"),
                 "`backup verify` does not name the damaged source: {refusal}"
             );
-            round.wait_healed().await
+            round.wait_healed().await?;
+            Ok(match round.log_of(id).contains("a backup has failed its check") {
+                true => Moment::Hit,
+                false => Moment::Missed("a scrub or a compaction came before the backup"),
+            })
         };
         let healed = healed.await;
-        round.finish("a damaged table before a backup", healed)
+        round.finish_unless_missed("a damaged table before a backup", healed)
     }
 }

@@ -2,6 +2,9 @@
 //!
 //! Each of these faults returns only when the node has healed, so they never overlap. They do not mix with other
 //! faults, because a node that replaces itself gets an id that those do not know.
+//!
+//! A fault that needs a passing moment holds the node there. The shipped program has no hold points, so the fault may
+//! miss its moment. The node must still heal, but the fault does not count as injected.
 
 mod bit_rot;
 mod damaged_backup;
@@ -41,7 +44,7 @@ pub fn all() -> Vec<Box<dyn Fault>> {
 /// Adds the settings that these faults need.
 pub fn configure(options: Options, faults: &[String]) -> Options {
     let has = |fault: &dyn Fault| faults.iter().any(|kind| kind == fault.kind());
-    // Frequent scrubs would find the damage before the check of the backup does.
+    // Without hold points, frequent scrubs would find the damage before the check of the backup does.
     let scrubs = match has(&damaged_backup::DamagedBackup) {
         true => "--scrub-interval-s=8",
         false => "--scrub-interval-s=1",
@@ -52,6 +55,13 @@ pub fn configure(options: Options, faults: &[String]) -> Options {
         true => options.breakable_links().serve_args(&["--log-bytes-max=1048576"]),
         false => options.serve_args(&["--log-bytes-max=16777216"]),
     }
+}
+
+/// Whether a fault has hit the moment that it is meant for.
+enum Moment {
+    Hit,
+    /// It has missed the moment for this reason.
+    Missed(&'static str),
 }
 
 /// One fault, from its injection until the node has healed.
@@ -79,19 +89,12 @@ impl<'a> Round<'a> {
         self.cluster.node(id).process().log_since(self.logged_bytes[&id])
     }
 
-    fn deadline(&self, what: &'static str) -> Deadline<'static> {
-        Deadline::new(what, HEALED_WITHIN.saturating_sub(self.begun.elapsed()))
+    fn time_left(&self) -> Duration {
+        HEALED_WITHIN.saturating_sub(self.begun.elapsed())
     }
 
-    /// Makes the node write its state to tables, and shorten its log.
-    async fn take_snapshot(&self, id: u64) -> Result<()> {
-        let taken = || self.log_of(id).matches("took a snapshot").count();
-        let (before, deadline) = (taken(), self.deadline("a snapshot is taken"));
-        self.cluster.take_snapshot(id).await?;
-        while taken() == before {
-            deadline.wait_or_fail(format!("node {id} has logged none")).await?;
-        }
-        Ok(())
+    fn deadline(&self, what: &'static str) -> Deadline<'static> {
+        Deadline::new(what, self.time_left())
     }
 
     /// Returns the kinds of repair that the node has made in this round.
@@ -131,6 +134,15 @@ impl<'a> Round<'a> {
         }
     }
 
+    /// Like [`Self::finish`], for a fault that needs a passing moment. If it has missed that, it is not injected.
+    fn finish_unless_missed(self, what: &str, healed: Result<Moment>) -> Result<Option<ActiveFault>> {
+        if let Ok(Moment::Missed(why)) = healed {
+            eprintln!("{}: {what}: not injected, because {why}", self.victim.description);
+            return Ok(None);
+        }
+        self.finish(what, healed.map(drop))
+    }
+
     /// Describes the fault and the repairs. An error in `healed` fails the run.
     fn finish(self, what: &str, healed: Result<()>) -> Result<Option<ActiveFault>> {
         let what = format!("{}: {what}", self.victim.description);
@@ -148,6 +160,15 @@ impl<'a> Round<'a> {
         eprintln!("{what}");
         Ok(Some(ActiveFault::instantaneous(what, vec![self.victim.id])))
     }
+}
+
+/// Keeps the node's scrubber from reading or flushing the state, if the program has hold points.
+async fn hold_scrubber(cluster: &Cluster, id: u64) -> Result<Option<impl Drop + use<>>> {
+    let mut hold = cluster.arm(id, "scrub-checkpoint").await?;
+    if let Some(hold) = &mut hold {
+        hold.wait_reached().await?;
+    }
+    Ok(hold)
 }
 
 /// Fails unless each process is ready and is a voter.

@@ -1,5 +1,6 @@
 //! Lets a node fall so far behind that it needs a snapshot, and disturbs the transfer.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -9,7 +10,7 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use super::Round;
+use super::{Moment, Round};
 use crate::chat::{fill, messages};
 use crate::cluster::Cluster;
 use crate::data_files::{flip_bits, largest_table};
@@ -21,11 +22,12 @@ use crate::nemesis::{ActiveFault, Fault, pick};
 const WRITTEN_BYTES: u64 = 4 << 20;
 /// More entries than a purge always keeps.
 const WRITTEN_ENTRIES: usize = 70;
-/// More than one chunk, and less than the snapshot.
+/// Where a transfer is cut if the program has no hold points: after more than one chunk, and less than the snapshot.
 const CUT_AFTER_BYTES: u64 = 2 << 20;
 /// Longer than the leader waits between two purges.
 const CUT_TIME: Duration = Duration::from_secs(7);
 const TABLE_WITHIN: Duration = Duration::from_secs(3);
+const READ_TIMEOUT: Duration = Duration::from_millis(200);
 const WRITE_GAP_MAX: Duration = Duration::from_secs(1);
 const WRITE_PAUSE: Duration = Duration::from_millis(20);
 
@@ -60,29 +62,19 @@ impl Fault for Rebuild {
         let round = Round::begin(cluster, victim);
         cluster.create_room(leader, &room).await?;
         outgrow_log(cluster, leader, &room, seed).await?;
+        // A victim that returned before the purges could catch up without a snapshot.
         for other in cluster.others(id) {
-            if let Err(error) = purge_missed_entries(&round, other).await {
+            if let Err(error) = cluster.purge_log(other, WRITTEN_BYTES / 2, round.time_left()).await {
                 // Otherwise the run would report the kill as an unexpected exit.
                 cluster.restart(id)?;
                 return round.finish(self.kind(), Err(error));
             }
         }
-        cluster.network().cut_after(id, CUT_AFTER_BYTES);
-        cluster.restart(id)?;
         let healed = async {
-            let deadline = round.deadline("a table arrives");
-            let mut allowed_at = Instant::now();
-            let (table, bytes) = loop {
-                match largest_table(&cluster.node(id).data().join("tmp/snapshot.received")) {
-                    Some(table @ (_, 1..)) => break table,
-                    // Other traffic can use up the bytes before the snapshot begins.
-                    _ if allowed_at.elapsed() > TABLE_WITHIN => {
-                        cluster.network().heal();
-                        cluster.network().cut_after(id, CUT_AFTER_BYTES);
-                        allowed_at = Instant::now();
-                    }
-                    _ => deadline.wait_or_fail("none has arrived").await?,
-                }
+            let Some((table, bytes)) = begin_transfer_and_cut(&round, &room).await? else {
+                cluster.network().heal();
+                round.wait_healed().await?;
+                return Ok(Moment::Missed("the transfer ended before the cut"));
             };
             match self {
                 Self::Damaged => flip_bits(&table, rng.random_range(0..=bytes / 2), 1)?,
@@ -94,42 +86,62 @@ impl Fault for Rebuild {
             }
             cluster.network().heal();
             round.wait_healed().await?;
+            let log = round.log_of(id);
+            let transfers = log.matches(r#""resumed_at":0,"#).count();
             match self {
                 Self::Damaged => {
-                    let was_refused = round.log_of(id).contains("the snapshot has failed its check");
-                    ensure!(
-                        was_refused && round.repairs().is_empty(),
-                        "it has accepted a damaged snapshot"
-                    );
+                    let was_refused = log.contains("the snapshot has failed its check");
+                    let was_repaired = !round.repairs().is_empty();
+                    if !was_refused && !was_repaired && transfers > 1 {
+                        return Ok(Moment::Missed("another snapshot replaced the damaged one"));
+                    }
+                    ensure!(was_refused && !was_repaired, "it has accepted a damaged snapshot");
                 }
-                Self::Interrupted => {
-                    let transfers = round.log_of(id).matches(r#""resumed_at":0,"#).count();
-                    ensure!(transfers == 1, "its transfer began again");
-                }
+                Self::Interrupted => ensure!(transfers == 1, "its transfer began again"),
             }
-            Ok(())
+            Ok(Moment::Hit)
         };
         let healed = tokio::select! {
             healed = healed => healed,
-            stopped = keep_writing(cluster, leader, &room) => stopped,
+            Err(stopped) = keep_writing(cluster, leader, &room) => Err(stopped),
         };
         cluster.network().heal();
-        round.finish(self.kind(), healed)
+        round.finish_unless_missed(self.kind(), healed)
     }
 }
 
-/// Returns when the node's log no longer reaches back to the victim's. A leader postpones a purge while it sends those
-/// entries, so a victim that returned earlier could catch up without a snapshot.
-async fn purge_missed_entries(round: &Round<'_>, id: u64) -> Result<()> {
-    round.take_snapshot(id).await?;
-    let deadline = round.deadline("the log is purged");
-    loop {
-        let kept = round.cluster.metric(id, "quorate_log_retained_bytes").await?;
-        if kept < (WRITTEN_BYTES / 2) as f64 {
-            return Ok(());
-        }
-        deadline.wait_or_fail(format!("node {id} keeps {kept} bytes")).await?;
+/// Starts the victim, and cuts the traffic to it while it receives a snapshot. Returns a table that has begun to arrive,
+/// and its size. Returns `None` if the transfer was over too soon, which `missed_room` shows.
+async fn begin_transfer_and_cut(round: &Round<'_>, missed_room: &str) -> Result<Option<(PathBuf, u64)>> {
+    let (cluster, id) = (round.cluster, round.victim.id);
+    let received = cluster.node(id).data().join("tmp/snapshot.received");
+    let mut hold = cluster.arm(id, "chunk-stored").await?;
+    if hold.is_none() {
+        cluster.network().cut_after(id, CUT_AFTER_BYTES);
     }
+    cluster.restart(id)?;
+    let (deadline, mut allowed_at) = (round.deadline("a table arrives"), Instant::now());
+    while largest_table(&received).is_none() {
+        if let Some(hold) = &mut hold {
+            hold.advance().await?;
+            continue;
+        }
+        let read = Call::get(format!("/v1/rooms/{missed_room}?level=local")).timeout(READ_TIMEOUT);
+        if cluster.expect(id, read, 200).await.is_ok() {
+            return Ok(None);
+        }
+        // Other traffic can use up the bytes before the snapshot begins.
+        if allowed_at.elapsed() > TABLE_WITHIN {
+            cluster.network().heal();
+            cluster.network().cut_after(id, CUT_AFTER_BYTES);
+            allowed_at = Instant::now();
+        }
+        deadline.wait_or_fail("none has arrived").await?;
+    }
+    for other in cluster.others(id) {
+        cluster.network().cut_one_way(other, id);
+    }
+    Ok(largest_table(&received))
 }
 
 /// Fails when writes stop. The workloads cannot show that, because all their clients may wait at the node that is cut off.

@@ -11,7 +11,7 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use super::{POLL_INTERVAL, Round};
+use super::{Moment, POLL_INTERVAL, Round, hold_scrubber};
 use crate::chat::{messages, page_of};
 use crate::cluster::Cluster;
 use crate::data_files::{falsify_log, find_text};
@@ -45,6 +45,8 @@ impl Fault for WrongValue {
         let room = format!("tickets-{:x}", rng.random::<u64>());
         let text = format!("0 {room} are left");
         let send = Call::post(messages(&room), &json!({ "text": text }));
+        // A scrub would flush the state, and the node would then not apply the entry again.
+        let scrubber = hold_scrubber(cluster, id).await?;
         // A busy cluster may refuse these writes.
         if cluster.create_room(id, &room).await.is_err() || cluster.expect(id, send, 201).await.is_err() {
             return Ok(None);
@@ -53,10 +55,12 @@ impl Fault for WrongValue {
         check_everywhere(&round, &room, &text).await?;
 
         cluster.kill_running(&[id]).await?;
+        drop(scrubber);
         if find_text(&node.data().join("state"), &text).is_some() {
-            // The state has reached the disk, so the node would not apply the entry again.
             cluster.restart(id)?;
-            return round.wait_healed().await.map(|()| None);
+            let missed = Moment::Missed("the state has reached the disk");
+            let healed = round.wait_healed().await.map(|()| missed);
+            return round.finish_unless_missed("a wrong value", healed);
         }
         falsify_log(node.data(), &text, 7)?;
         cluster.restart(id)?;

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail, ensure};
 use futures::{SinkExt, StreamExt};
 use quorate_torture::chat::whole_room;
 use quorate_torture::cluster::Cluster;
-use quorate_torture::wait::{Deadline, eventually};
+use quorate_torture::wait::Deadline;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::Message;
@@ -131,6 +131,9 @@ async fn a_killed_leader_loses_and_doubles_nothing_and_the_other_sockets_stay() 
     let leader = cluster.leader().await.unwrap();
     let others = cluster.others(leader);
     let acknowledged = Arc::new(AtomicU64::new(0));
+    let Some(mut hold) = cluster.arm_or_skip(leader, "write-applied").await.unwrap() else {
+        return;
+    };
     // Two clients start on the leader and move to the followers. Each follower also has one client that stays.
     let clients = [
         vec![leader, others[0], others[1]],
@@ -149,12 +152,12 @@ async fn a_killed_leader_loses_and_doubles_nothing_and_the_other_sockets_stay() 
         })
         .map(|client| tokio::spawn(client.run()))
         .collect();
-    let far = async || match acknowledged.load(Ordering::Relaxed) {
-        0..300 => Err("not enough is acknowledged"),
-        _ => Ok(()),
-    };
-    eventually("sends before the fault", WAIT_LIMIT, far).await.unwrap();
+    // The leader answers so few sends that its clients cannot finish.
+    for _ in 0..MESSAGES / 2 {
+        hold.advance().await.unwrap();
+    }
     cluster.kill(leader).await.unwrap();
+    hold.release();
     let before = acknowledged.load(Ordering::Relaxed);
     assert!(before < 4 * MESSAGES as u64, "all was sent before the leader died");
 

@@ -8,10 +8,8 @@ use quorate_torture::chat::messages;
 use quorate_torture::cli::{self, Output};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
-use quorate_torture::wait::eventually;
 use serde_json::{Value, json};
 
-use crate::WAIT_LIMIT;
 use crate::sample_logs::logs;
 
 /// The time limit for one export or import, including a failover.
@@ -74,20 +72,27 @@ async fn an_export_is_read_back_to_the_same_messages() {
     // Kill the leader during the import.
     let leader = cluster.leader().await.unwrap();
     let args = ["import", "jsonl", text(&first), "--room", "copy", "--batch-lines", "20"];
-    let import = cluster.cli(&args).spawn().unwrap();
     let witness = cluster.others(leader)[0];
-    eventually("messages arrive", WAIT_LIMIT, async || {
-        let room = cluster.send(witness, Call::get("/v1/rooms/copy?level=local")).await;
-        let last_seq = room.ok().and_then(|room| room.json().ok()?["last_seq"].as_u64());
-        if last_seq.is_some_and(|seq| seq > 0) {
-            Ok(())
-        } else {
-            Err("none yet")
-        }
-    })
-    .await
-    .unwrap();
+    let Some(mut hold) = cluster.arm_or_skip(leader, "write-applied").await.unwrap() else {
+        return;
+    };
+    // The first write goes to the first endpoint.
+    let endpoints = format!("{},{}", cluster.node(leader).url(), cluster.endpoints());
+    let import = cluster
+        .bare_cli(&args)
+        .args(["--endpoints", &endpoints])
+        .spawn()
+        .unwrap();
+    let last_seq = async || {
+        let room = cluster.send(leader, Call::get("/v1/rooms/copy")).await.unwrap();
+        room.json().unwrap()["last_seq"].as_u64().unwrap_or(0)
+    };
+    while last_seq().await == 0 {
+        hold.advance().await.unwrap();
+    }
+    assert!(last_seq().await < given.len() as u64, "the import is over");
     cluster.kill(leader).await.unwrap();
+    hold.release();
     let output = cli::finish(import, RUN_TIMEOUT).await.unwrap();
     assert_eq!(output.code, Some(0), "{output:?}");
     cluster.restart(leader).unwrap();

@@ -47,14 +47,24 @@ async fn logs_imported_while_the_leader_dies_are_whole_on_every_node() {
 
     let leader = cluster.leader().await.unwrap();
     let witness = cluster.others(leader)[0];
-    let imports: Vec<_> = logs.iter().map(|log| import(&cluster, log).spawn().unwrap()).collect();
-    eventually("lines arrive", WAIT_LIMIT, async || {
-        let arrived = lines_in(&cluster, witness).await;
-        if arrived > 0 { Ok(()) } else { Err("no line yet") }
-    })
-    .await
-    .unwrap();
+    let Some(mut hold) = cluster.arm_or_skip(leader, "write-applied").await.unwrap() else {
+        return;
+    };
+    // The first write goes to the first endpoint.
+    let endpoints = format!("{},{}", cluster.node(leader).url(), cluster.endpoints());
+    let start = |log| {
+        cluster
+            .bare_cli(&import_args(log))
+            .args(["--endpoints", &endpoints])
+            .spawn()
+            .unwrap()
+    };
+    let imports: Vec<_> = logs.iter().map(start).collect();
+    while lines_in(&cluster, leader).await == 0 {
+        hold.advance().await.unwrap();
+    }
     cluster.kill(leader).await.unwrap();
+    hold.release();
     let arrived = lines_in(&cluster, witness).await;
     assert!(
         arrived < total,
@@ -188,7 +198,11 @@ async fn files_of_lines_bring_back_nothing_that_was_deleted() {
 }
 
 fn import(cluster: &Cluster, log: &Log) -> tokio::process::Command {
-    cluster.cli(&["import", "irc", log.path.to_str().unwrap(), "--room", &log.room])
+    cluster.cli(&import_args(log))
+}
+
+fn import_args(log: &Log) -> [&str; 5] {
+    ["import", "irc", log.path.to_str().unwrap(), "--room", &log.room]
 }
 
 /// Returns the total number of messages in all rooms, by a local read on this node.

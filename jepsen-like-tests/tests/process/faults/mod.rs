@@ -2,6 +2,7 @@
 
 mod every_fault;
 mod fault_effects;
+mod hold_points;
 mod killed_run;
 mod torture;
 mod workloads;

@@ -197,16 +197,18 @@ mod long {
         }
 
         let old = cluster.leader().await.unwrap();
+        let Some(mut hold) = cluster.arm_or_skip(old, "erasure-step").await.unwrap() else {
+            return;
+        };
         let kill = async {
-            let has_begun = async || {
-                let erasure = ask(&cluster, old, Call::get("/v1/erasures"), 200).await["erasures"][0].clone();
-                let is_running = erasure["messages"].as_u64() > Some(0) && erasure["done_at"].is_null();
-                is_running.then_some(()).ok_or(erasure)
-            };
-            eventually("the erasure is running", WAIT_LIMIT, has_begun)
-                .await
-                .unwrap();
+            let erasure = async || ask(&cluster, old, Call::get("/v1/erasures"), 200).await["erasures"][0].take();
+            hold.wait_reached().await.unwrap();
+            while erasure().await["messages"] == 0 {
+                hold.advance().await.unwrap();
+            }
+            assert!(erasure().await["done_at"].is_null());
             cluster.kill(old).await.unwrap();
+            hold.release();
             cluster.leader_after(old).await.unwrap();
             cluster.restart(old).unwrap();
         };

@@ -57,15 +57,15 @@ async fn every_node_logs_every_action_once() {
     .await
     .unwrap();
 
-    create(&cluster, 1, 0..20).await;
     // Kill node 3 when it has written some lines but has not yet recorded its progress.
-    eventually("node 3 writes", WAIT_LIMIT, async || {
-        ensure!(!actions(folder, 3)?.is_empty(), "nothing");
-        Ok(())
-    })
-    .await
-    .unwrap();
+    let Some(mut hold) = cluster.arm_or_skip(3, "audit-written").await.unwrap() else {
+        return;
+    };
+    create(&cluster, 1, 0..20).await;
+    let has_written = || !actions(folder, 3).unwrap().is_empty();
+    hold.advance_until(has_written).await.unwrap();
     cluster.kill(3).await.unwrap();
+    hold.release();
     std::fs::rename(folder.join("1.jsonl"), folder.join("1.jsonl.1")).unwrap();
     let leader = cluster.leader_among(&[1, 2]).await.unwrap();
     create(&cluster, leader, 20..40).await;

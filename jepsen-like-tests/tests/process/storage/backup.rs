@@ -7,25 +7,22 @@ mod mistakes;
 pub(crate) mod scheduled;
 mod until;
 
-use std::io::{BufRead, BufReader, Write};
-use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_torture::chat::{Chat, ensure_consecutive, messages, whole_room};
 use quorate_torture::cli::{self, Output};
-use quorate_torture::cluster::{Cluster, Process, built_binary};
+use quorate_torture::cluster::{Cluster, Serve, initial_member, unused_addresses};
 use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
 use serde_json::{Value, json};
 
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 const RUN_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -85,18 +82,10 @@ pub(crate) fn flip_a_bit(path: &Path) {
 
 /// Starts node 2 of a new cluster whose node 1 is unreachable. Checks that it waits for node 1 and exits on SIGTERM.
 async fn assert_waits_for_peers_until_sigterm(cluster: &Cluster, dir: &Path) {
-    let nobody = "1=127.0.0.1:1=http://127.0.0.1:2,2=127.0.0.1:3=http://127.0.0.1:4";
-    let args = [
-        ["serve", "--id"],
-        ["2", "--data-dir"],
-        [path_str(dir), "--client-addr"],
-        ["127.0.0.1:0", "--peer-addr"],
-        ["127.0.0.1:0", "--initial-cluster"],
-    ];
-    let args = args.iter().flatten().chain([&nobody]).map(|word| (*word).to_owned());
-    let log = cluster.folder().join("alone.log");
-    let node = Process::new(built_binary().unwrap(), args.collect(), log);
-    node.start().unwrap();
+    let [nobody, own] = unused_addresses().unwrap();
+    let members = [(1, nobody), (2, own)].map(|(id, it)| initial_member(id, it.peer, &it.url()));
+    let serve = Serve::new(2, dir, own).initial_cluster(&members);
+    let node = serve.start(cluster.folder().join("alone.log")).unwrap();
     eventually("it waits for node 1", WAIT_LIMIT, async || {
         let log = node.log_since(0);
         log.contains("waiting for these nodes").then_some(()).ok_or(log)
@@ -111,110 +100,8 @@ async fn assert_waits_for_peers_until_sigterm(cluster: &Cluster, dir: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_taken_under_load_starts_a_cluster_of_five() {
-    let old = Arc::new(Cluster::options().tls(true).start().await.unwrap());
-    old.wait_version(CLUSTER_VERSION).await.unwrap();
-    old.create_user(1, "ada").await.unwrap();
-    old.create_room(1, "tea").await.unwrap();
-    let chat = Chat::begin(old.clone(), &["hall"]).await.unwrap();
-    let load = Load::on_all_nodes(&chat, 3, 1);
-    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
-    say(&old, "tea", 100).await;
-    let said = texts(&old, 2, "tea").await;
-    let token = lock_token(&old, 1, "deploy").await;
-    let position = old
-        .expect(1, Call::get("/v1/rooms/tea"), 200)
-        .await
-        .unwrap()
-        .position()
-        .unwrap();
-    let acknowledged = chat.acknowledged();
-
-    let destination = old.folder().join("backups");
-    let key = old.folder().join("key");
-    std::fs::write(&key, format!("{}\r\n", "5a".repeat(32))).unwrap();
-    let with_key = ["--key-file", path_str(&key)];
-    let create = [
-        &["backup", "create", path_str(&destination), "--keep", "1"][..],
-        &with_key,
-    ]
-    .concat();
-    quorate(&old, &create, 0).await;
-    load.stop().await.unwrap();
-    quorate(&old, &create, 0).await;
-    let listed = quorate(&old, &["backup", "list", path_str(&destination), "--output", "json"], 0).await;
-    let listed: Value = serde_json::from_str(&listed.stdout).unwrap();
-    assert_eq!(listed["backups"].as_array().unwrap().len(), 1, "{listed}");
-    let backup = destination.join(listed["backups"][0]["backup"].as_str().unwrap());
-
-    // `verify` detects a flipped bit in any file, and a wrong key.
-    let verify = [&["backup", "verify", path_str(&destination)][..], &with_key].concat();
-    quorate(&old, &verify, 0).await;
-    let files = std::fs::read_dir(&backup).unwrap().map(|file| file.unwrap().path());
-    for file in files.collect::<Vec<_>>() {
-        flip_a_bit(&file);
-        let found = quorate(&old, &verify, 1).await;
-        assert!(found.stderr.contains("damaged"), "{}: {found:?}", file.display());
-        flip_a_bit(&file);
-    }
-    let other = old.folder().join("other-key");
-    std::fs::write(&other, "5b".repeat(32)).unwrap();
-    let found = quorate(
-        &old,
-        &[
-            "backup",
-            "verify",
-            path_str(&destination),
-            "--key-file",
-            path_str(&other),
-        ],
-        2,
-    )
-    .await;
-    assert!(found.stderr.contains("not the key"), "{found:?}");
-
-    // Restore one room into the running cluster.
-    let room = Call::new(reqwest::Method::DELETE, "/v1/rooms/tea");
-    old.expect(1, room, 204).await.unwrap();
-    let restore = [&["backup", "restore", path_str(&destination)][..], &with_key].concat();
-    quorate(&old, &[&restore[..], &["--room", "tea"]].concat(), 0).await;
-    assert_eq!(texts(&old, 3, "tea").await, said);
-    quorate(&old, &[&restore[..], &["--room", "tea"]].concat(), 1).await;
-
-    // Restore everything into a new cluster. Any node may hold the data, not only the first.
-    let folder = new_cluster_folder(old.folder().join("new"), 2, 5);
-    let dir = folder.join("node-2");
-    quorate(&old, &[&restore[..], &["--data-dir", path_str(&dir)]].concat(), 0).await;
-    assert_waits_for_peers_until_sigterm(&old, &dir).await;
-    let new = Cluster::options().nodes(5).tls(true).data(&folder);
-    let new = new.start().await.unwrap();
-    assert_eq!(texts(&new, 4, "tea").await, said);
-    let now = new
-        .expect(5, Call::get("/v1/rooms/hall"), 200)
-        .await
-        .unwrap()
-        .position()
-        .unwrap();
-    let hall = whole_room(&new, 5, "hall", &now).await.unwrap();
-    let seqs: Vec<u64> = hall.iter().map(|(seq, _)| *seq).collect();
-    ensure_consecutive(&seqs, *seqs.last().unwrap()).unwrap();
-    assert!(seqs.len() as u64 >= acknowledged, "{} of {acknowledged}", seqs.len());
-
-    let gone = Call::get("/v1/rooms/tea").min_position(&position);
-    assert_eq!(new.expect(3, gone, 410).await.unwrap().code(), "position_expired");
-    assert!(
-        lock_token(&new, 3, "deploy").await > token,
-        "the lock must be free, with a larger token than before"
-    );
-    say(&new, "tea", 3).await;
-    assert_eq!(texts(&new, 1, "tea").await.len(), 103);
-    new.verify().await.unwrap();
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_directory_of_three_starts_a_new_cluster_that_refuses_the_others() {
     let old = Cluster::options().start().await.unwrap();
-    old.wait_version(CLUSTER_VERSION).await.unwrap();
     old.create_user(1, "ada").await.unwrap();
     old.create_room(1, "tea").await.unwrap();
     say(&old, "tea", 60).await;
@@ -277,7 +164,6 @@ async fn one_directory_of_three_starts_a_new_cluster_that_refuses_the_others() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_interrupted_backup_is_resumed_and_completed() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let held = cluster.expect(1, Call::get("/v1/backup"), 200).await.unwrap();
     let destination = cluster.folder().join("backups");
     let name = "quorate-20200101T000000Z";
@@ -334,7 +220,6 @@ async fn an_interrupted_backup_is_resumed_and_completed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_closed_stdout_does_not_abort_a_command() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "attic").await.unwrap();
     let destination = cluster.folder().join("backups");
     let unread = |args: &[&str]| {
@@ -363,30 +248,6 @@ async fn a_closed_stdout_does_not_abort_a_command() {
     assert_eq!(loft.json().unwrap()["attributes"]["restoring_from"], Value::Null);
 }
 
-/// Starts a fake node that has no rooms and answers no other request. Returns its URL and the unanswered connections.
-fn silent_node() -> (String, Receiver<TcpStream>) {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("http://{}", listener.local_addr().unwrap());
-    let problem = json!({"type": "about:blank", "title": "Not found", "status": 404, "detail": "no such room",
-                         "code": "not_found", "request_id": "", "retryable": false, "outcome": "not_applied"});
-    let problem = problem.to_string();
-    let length = problem.len();
-    let answer = format!("HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{problem}");
-    let (silent, unanswered) = channel();
-    std::thread::spawn(move || {
-        for socket in listener.incoming() {
-            let socket = socket.unwrap();
-            let head = BufReader::new(&socket).lines().map_while(Result::ok);
-            let head: Vec<String> = head.take_while(|line| !line.is_empty()).collect();
-            match head.first() {
-                Some(first) if first.starts_with("GET /v1/rooms/") => (&socket).write_all(answer.as_bytes()).unwrap(),
-                _ => silent.send(socket).unwrap(),
-            }
-        }
-    });
-    (url, unanswered)
-}
-
 /// Returns the sender's name and id for each message of the room.
 async fn senders(cluster: &Cluster, room: &str) -> Vec<(String, u64)> {
     let page = cluster.expect(1, Call::get(messages(room)), 200).await.unwrap();
@@ -403,7 +264,6 @@ async fn senders(cluster: &Cluster, room: &str) -> Vec<(String, u64)> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restored_room_admits_only_its_original_members() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     for user in ["ada", "bob"] {
         cluster.create_user(1, user).await.unwrap();
     }
@@ -459,15 +319,38 @@ async fn a_restored_room_admits_only_its_original_members() {
     assert_eq!(senders(&cluster, "den").await, after);
     let den = cluster.expect(1, Call::get("/v1/rooms/den"), 200).await.unwrap();
     assert_eq!(den.json().unwrap()["attributes"], json!({ "color": "red" }));
+}
 
-    // Only the owner can read the unpacked files, and they are removed after a signal.
-    let work = cluster.folder().join("work");
-    std::fs::create_dir(&work).unwrap();
-    let (node, unanswered) = silent_node();
-    let restore = [&restore[..], &["--work-dir", path_str(&work), "--endpoints", &node]].concat();
-    let restoring = cluster.bare_cli(&restore).spawn().unwrap();
-    let waiting = eventually("it waits for the node", WAIT_LIMIT, async || unanswered.try_recv()).await;
-    let _connection = waiting.unwrap();
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_interrupted_restore_removes_its_private_files_and_is_resumed() {
+    let cluster = Cluster::options().nodes(1).start().await.unwrap();
+    cluster.create_user(1, "ada").await.unwrap();
+    let den = json!({"room": "den", "kind": "group", "members": ["ada"]});
+    cluster.expect(1, Call::post("/v1/rooms", &den), 201).await.unwrap();
+    let hello = Call::post(messages("den"), &json!({ "text": "hello" })).as_user("ada");
+    cluster.expect(1, hello, 201).await.unwrap();
+    let (destination, work) = (cluster.folder().join("backups"), cluster.folder().join("work"));
+    quorate(&cluster, &["backup", "create", path_str(&destination)], 0).await;
+
+    let restore = [
+        "backup",
+        "restore",
+        path_str(&destination),
+        "--room",
+        "den",
+        "--to",
+        "copy",
+    ];
+    let mut restoring = cluster.cli(&[&restore[..], &["--work-dir", path_str(&work)]].concat());
+    let Some(mut hold) = cluster
+        .arm_command_or_skip(&mut restoring, "room-imported")
+        .await
+        .unwrap()
+    else {
+        return;
+    };
+    let restoring = restoring.spawn().unwrap();
+    hold.wait_reached().await.unwrap();
     let unpacked = || std::fs::read_dir(&work).unwrap().next();
     let mode = unpacked().unwrap().unwrap().metadata().unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o700);
@@ -476,4 +359,121 @@ async fn a_restored_room_admits_only_its_original_members() {
     let ended = cli::finish(restoring, RUN_TIMEOUT).await.unwrap();
     assert_eq!(ended.code, Some(143), "{ended:?}");
     assert!(unpacked().is_none());
+
+    let mark = async || {
+        let copy = cluster.expect(1, Call::get("/v1/rooms/copy"), 200).await.unwrap();
+        copy.json().unwrap()["attributes"]["restoring_from"].take()
+    };
+    assert!(mark().await.is_string());
+    quorate(&cluster, &restore, 0).await;
+    assert_eq!(mark().await, Value::Null);
+    assert_eq!(texts(&cluster, 1, "copy").await, texts(&cluster, 1, "den").await);
+    cluster
+        .expect(1, Call::get(messages("copy")).as_user("ada"), 200)
+        .await
+        .unwrap();
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_backup_taken_under_load_starts_a_cluster_of_five() {
+        let old = Arc::new(Cluster::options().tls(true).start().await.unwrap());
+        old.create_user(1, "ada").await.unwrap();
+        old.create_room(1, "tea").await.unwrap();
+        let chat = Chat::begin(old.clone(), &["hall"]).await.unwrap();
+        let load = Load::on_all_nodes(&chat, 3, 1);
+        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
+        say(&old, "tea", 100).await;
+        let said = texts(&old, 2, "tea").await;
+        let token = lock_token(&old, 1, "deploy").await;
+        let position = old
+            .expect(1, Call::get("/v1/rooms/tea"), 200)
+            .await
+            .unwrap()
+            .position()
+            .unwrap();
+        let acknowledged = chat.acknowledged();
+
+        let destination = old.folder().join("backups");
+        let key = old.folder().join("key");
+        std::fs::write(&key, format!("{}\r\n", "5a".repeat(32))).unwrap();
+        let with_key = ["--key-file", path_str(&key)];
+        let create = [
+            &["backup", "create", path_str(&destination), "--keep", "1"][..],
+            &with_key,
+        ]
+        .concat();
+        quorate(&old, &create, 0).await;
+        load.stop().await.unwrap();
+        quorate(&old, &create, 0).await;
+        let listed = quorate(&old, &["backup", "list", path_str(&destination), "--output", "json"], 0).await;
+        let listed: Value = serde_json::from_str(&listed.stdout).unwrap();
+        assert_eq!(listed["backups"].as_array().unwrap().len(), 1, "{listed}");
+        let backup = destination.join(listed["backups"][0]["backup"].as_str().unwrap());
+
+        // `verify` detects a flipped bit in any file, and a wrong key.
+        let verify = [&["backup", "verify", path_str(&destination)][..], &with_key].concat();
+        quorate(&old, &verify, 0).await;
+        let files = std::fs::read_dir(&backup).unwrap().map(|file| file.unwrap().path());
+        for file in files.collect::<Vec<_>>() {
+            flip_a_bit(&file);
+            let found = quorate(&old, &verify, 1).await;
+            assert!(found.stderr.contains("damaged"), "{}: {found:?}", file.display());
+            flip_a_bit(&file);
+        }
+        let other = old.folder().join("other-key");
+        std::fs::write(&other, "5b".repeat(32)).unwrap();
+        let found = quorate(
+            &old,
+            &[
+                "backup",
+                "verify",
+                path_str(&destination),
+                "--key-file",
+                path_str(&other),
+            ],
+            2,
+        )
+        .await;
+        assert!(found.stderr.contains("not the key"), "{found:?}");
+
+        // Restore one room into the running cluster.
+        let room = Call::new(reqwest::Method::DELETE, "/v1/rooms/tea");
+        old.expect(1, room, 204).await.unwrap();
+        let restore = [&["backup", "restore", path_str(&destination)][..], &with_key].concat();
+        quorate(&old, &[&restore[..], &["--room", "tea"]].concat(), 0).await;
+        assert_eq!(texts(&old, 3, "tea").await, said);
+        quorate(&old, &[&restore[..], &["--room", "tea"]].concat(), 1).await;
+
+        // Restore everything into a new cluster. Any node may hold the data, not only the first.
+        let folder = new_cluster_folder(old.folder().join("new"), 2, 5);
+        let dir = folder.join("node-2");
+        quorate(&old, &[&restore[..], &["--data-dir", path_str(&dir)]].concat(), 0).await;
+        assert_waits_for_peers_until_sigterm(&old, &dir).await;
+        let new = Cluster::options().nodes(5).tls(true).data(&folder);
+        let new = new.start().await.unwrap();
+        assert_eq!(texts(&new, 4, "tea").await, said);
+        let now = new
+            .expect(5, Call::get("/v1/rooms/hall"), 200)
+            .await
+            .unwrap()
+            .position()
+            .unwrap();
+        let hall = whole_room(&new, 5, "hall", &now).await.unwrap();
+        let seqs: Vec<u64> = hall.iter().map(|(seq, _)| *seq).collect();
+        ensure_consecutive(&seqs, *seqs.last().unwrap()).unwrap();
+        assert!(seqs.len() as u64 >= acknowledged, "{} of {acknowledged}", seqs.len());
+
+        let gone = Call::get("/v1/rooms/tea").min_position(&position);
+        assert_eq!(new.expect(3, gone, 410).await.unwrap().code(), "position_expired");
+        assert!(
+            lock_token(&new, 3, "deploy").await > token,
+            "the lock must be free, with a larger token than before"
+        );
+        say(&new, "tea", 3).await;
+        assert_eq!(texts(&new, 1, "tea").await.len(), 103);
+        new.verify().await.unwrap();
+    }
 }

@@ -28,7 +28,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 const KEY_ID: &str = "quorate";
 const SECRET: &str = "not a secret";
@@ -188,7 +188,6 @@ async fn fill(cluster: &Cluster) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn backups_in_a_bucket_are_resumed_pruned_restored_and_verified() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     fill(&cluster).await;
     let store = Store::start(cluster.folder().join("s3")).await;
     let create = ["backup", "create", DESTINATION, "--keep", "1"];
@@ -242,7 +241,6 @@ async fn backups_in_a_bucket_are_resumed_pruned_restored_and_verified() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn denied_access_to_the_bucket_is_explained() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let store = Store::start(cluster.folder().join("s3")).await;
     for (name, value, destination, code, said) in [
         (

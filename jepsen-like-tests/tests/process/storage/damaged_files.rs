@@ -18,10 +18,9 @@ use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
 use serde_json::json;
 
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
+use crate::replication::snapshots::{LOG_ARGS, purge};
 
-/// Keeps the log short, so that a node cannot rebuild its state from the log.
-const LOG_ARGS: [&str; 2] = ["--log-bytes-max", "1048576"];
 const REPAIR_ARGS: [&str; 2] = ["--repairs-per-day", "100"];
 const ARCHIVE_BYTES: u64 = 3 << 20;
 
@@ -50,37 +49,6 @@ enum Outcome {
     Whole,
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn damage_to_the_log_and_to_the_identity_is_found() {
-    let mut victim = Victim::begin().await;
-    let outcomes = victim.damage_each(|kind| !kind.starts_with("state")).await;
-    // Without these files the node cannot know its votes and acknowledged entries.
-    for (kind, damage) in [
-        ("IDENTITY", Damage::Flip),
-        ("IDENTITY", Damage::Cut),
-        ("IDENTITY", Damage::Delete),
-        (SEGMENTS, Damage::Flip),
-        (SEGMENTS, Damage::Cut),
-        (SEGMENTS, Damage::Delete),
-        ("log", Damage::Delete),
-    ] {
-        let outcome = outcomes.get(&(kind.to_owned(), damage as u8));
-        assert_eq!(outcome, Some(&Outcome::StaysOut), "{kind}, {damage:?}");
-    }
-    victim.end().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn damage_to_the_state_is_found() {
-    let mut victim = Victim::begin().await;
-    let outcomes = victim.damage_each(|kind| kind.starts_with("state")).await;
-    assert!(
-        outcomes.values().all(|outcome| *outcome == Outcome::Whole),
-        "{outcomes:?}"
-    );
-    victim.end().await;
-}
-
 /// A cluster under load, and the node whose files are damaged.
 struct Victim {
     cluster: Arc<Cluster>,
@@ -102,7 +70,6 @@ impl Victim {
                 .await
                 .unwrap(),
         );
-        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
         for room in ["archive", "side"] {
             cluster.create_room(1, room).await.unwrap();
@@ -111,9 +78,8 @@ impl Victim {
         let id = cluster.others(cluster.leader().await.unwrap())[0];
         let load = Load::start(&chat, &cluster.others(id), 1, 1);
         chat.wait_acknowledged(200, WAIT_LIMIT).await.unwrap();
-        for id in cluster.ids() {
-            cluster.take_snapshot(id).await.unwrap();
-        }
+        // Now a node cannot rebuild its state from the log.
+        purge(&cluster, &cluster.ids()).await;
         let mut victim = Self {
             cluster,
             chat,
@@ -374,4 +340,39 @@ fn kinds_of_files_have_no_numbers() {
     assert_eq!(kind_of("log/000012.sst"), "log/*.sst");
     assert_eq!(kind_of("state/gen-12/MANIFEST-000005"), "state/gen-*/MANIFEST-*");
     assert_eq!(kind_of("IDENTITY"), "IDENTITY");
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn damage_to_the_log_and_to_the_identity_is_found() {
+        let mut victim = Victim::begin().await;
+        let outcomes = victim.damage_each(|kind| !kind.starts_with("state")).await;
+        // Without these files the node cannot know its votes and acknowledged entries.
+        for (kind, damage) in [
+            ("IDENTITY", Damage::Flip),
+            ("IDENTITY", Damage::Cut),
+            ("IDENTITY", Damage::Delete),
+            (SEGMENTS, Damage::Flip),
+            (SEGMENTS, Damage::Cut),
+            (SEGMENTS, Damage::Delete),
+            ("log", Damage::Delete),
+        ] {
+            let outcome = outcomes.get(&(kind.to_owned(), damage as u8));
+            assert_eq!(outcome, Some(&Outcome::StaysOut), "{kind}, {damage:?}");
+        }
+        victim.end().await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn damage_to_the_state_is_found() {
+        let mut victim = Victim::begin().await;
+        let outcomes = victim.damage_each(|kind| kind.starts_with("state")).await;
+        assert!(
+            outcomes.values().all(|outcome| *outcome == Outcome::Whole),
+            "{outcomes:?}"
+        );
+        victim.end().await;
+    }
 }

@@ -17,8 +17,8 @@ use quorate_torture::wait::eventually;
 use reqwest::Method;
 use serde_json::{Value, json};
 
+use crate::WAIT_LIMIT;
 use crate::storage::backup::{path_str, quorate};
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const ERASURE_LIMIT: Duration = Duration::from_secs(60);
 const DELETED_TEXTS: [&str; 4] = ["before an edit", "redacted", "in a deleted room", "beyond retention"];
@@ -98,25 +98,8 @@ async fn erase_removes_deleted_data_from_all_nodes_and_from_one_that_returns() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn deleted_data_is_gone_after_erase_within() {
-    const WITHIN: Duration = Duration::from_secs(60);
-    let cluster = start(&["--erase-within", &format!("{}s", WITHIN.as_secs())]).await;
-    write_marks(&cluster).await;
-    delete_marks(&cluster, 1).await;
-    let is_gone = async || {
-        cluster
-            .ids()
-            .into_iter()
-            .try_for_each(|node| check_erased(cluster.node(node).data()))
-    };
-    eventually("no node has deleted data", WITHIN, is_gone).await.unwrap();
-}
-
 async fn start(args: &[&str]) -> Cluster {
-    let cluster = Cluster::options().serve_args(args).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
-    cluster
+    Cluster::options().serve_args(args).start().await.unwrap()
 }
 
 fn deleted() -> BTreeSet<&'static str> {
@@ -263,4 +246,23 @@ async fn delete_marks(cluster: &Cluster, node: u64) {
     }
     let retention = Call::new(Method::PATCH, "/v1/rooms/short").json(&json!({"retention": {"messages": 1}}));
     cluster.expect(node, retention, 200).await.unwrap();
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn deleted_data_is_gone_after_erase_within() {
+        const WITHIN: Duration = Duration::from_secs(60);
+        let cluster = start(&["--erase-within", &format!("{}s", WITHIN.as_secs())]).await;
+        write_marks(&cluster).await;
+        delete_marks(&cluster, 1).await;
+        let is_gone = async || {
+            cluster
+                .ids()
+                .into_iter()
+                .try_for_each(|node| check_erased(cluster.node(node).data()))
+        };
+        eventually("no node has deleted data", WITHIN, is_gone).await.unwrap();
+    }
 }

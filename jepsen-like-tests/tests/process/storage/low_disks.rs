@@ -15,8 +15,8 @@ use quorate_torture::wait::eventually;
 use reqwest::Method;
 use serde_json::{Value, json};
 
+use crate::WAIT_LIMIT;
 use crate::storage::backup::quorate;
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const DISK_BYTES: u64 = 192 << 20;
 const FREE_MIN: u64 = 64 << 20;
@@ -25,37 +25,6 @@ const PASSWORD: &str = "a long test password";
 /// The leader sweeps every 20 s.
 const RELEASE_LIMIT: Duration = Duration::from_secs(50);
 const QUOTA_BYTES: usize = 33 << 20;
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_low_leader_hands_over_and_the_others_outlive_its_full_disk() {
-    let Some(site) = Site::start(3).await else { return };
-    let cluster = &site.cluster;
-    let low = cluster.leader().await.unwrap();
-    site.leave_free(low, LOW);
-    let leader = cluster.leader_after(low).await.unwrap();
-    cluster.expect(low, send(), 201).await.unwrap();
-
-    let has_stopped = async || {
-        site.leave_free(low, 0);
-        fill(cluster, leader, "hall", 1 << 20, 1).await.unwrap();
-        cluster.node(low).process().ended().ok_or("it runs")
-    };
-    eventually("the full node stops", WAIT_LIMIT, has_stopped)
-        .await
-        .unwrap();
-    cluster.expect(leader, send(), 201).await.unwrap();
-
-    // A second full disk would take the majority.
-    let second = cluster.others(low).into_iter().find(|id| *id != leader).unwrap();
-    site.leave_free(second, LOW);
-    site.wait_sends_get(leader, 507, WAIT_LIMIT).await;
-
-    fs::remove_file(site.ballast(low)).unwrap();
-    cluster.restart(low).unwrap();
-    site.wait_sends_get(low, 201, WAIT_LIMIT).await;
-    cluster.wait_all_ready().await.unwrap();
-    cluster.verify().await.unwrap();
-}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_admin_signs_in_and_cleans_up_on_a_low_disk() {
@@ -100,62 +69,6 @@ async fn a_deleted_file_leaves_all_disks_and_a_shared_content_stays() {
     assert!(site.data.iter().all(|data| uploads::is_stored(data, b"shared")));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_files_of_a_deleted_room_make_room_across_a_restart() {
-    let Some(site) = Site::start(1).await else { return };
-    let cluster = &site.cluster;
-    cluster.create_room(1, "videos").await.unwrap();
-    for name in ["a", "b", "c", "d"] {
-        let file = site.upload(&uploads::bytes(name, 8 << 20)).await;
-        site.ask(
-            Call::post(messages("videos"), &json!({"text": name, "files": [file]})),
-            201,
-        )
-        .await;
-    }
-    site.leave_free(1, LOW);
-    site.wait_sends_get(1, 507, WAIT_LIMIT).await;
-    site.ask(Call::delete("/v1/rooms/videos"), 204).await;
-    cluster.terminate(1, WAIT_LIMIT).await.unwrap();
-    // This stands for a file whose deletion the node has missed.
-    let missed = uploads::path(&site.data[0], b"missed");
-    fs::create_dir_all(missed.parent().unwrap()).unwrap();
-    fs::write(missed, "missed").unwrap();
-    site.leave_free(1, LOW - (4 << 20));
-    cluster.restart(1).unwrap();
-    site.wait_sends_get(1, 507, WAIT_LIMIT).await;
-    site.wait_stored(b"missed", false).await;
-    site.wait_sends_get(1, 201, RELEASE_LIMIT).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_keeps_a_deleted_file_and_its_quota() {
-    let Some(site) = Site::start(3).await else { return };
-    let cluster = &site.cluster;
-    cluster.create_user(1, "ada").await.unwrap();
-    let session = site.ask(Call::post("/v1/users/ada/sessions", &json!({})), 201).await;
-    let bytes = uploads::bytes("half", QUOTA_BYTES / 2 + 1);
-    let upload = || uploads::upload(&bytes).token(session["token"].as_str().unwrap());
-    let file = site.ask(upload(), 201).await;
-    site.wait_stored(&bytes, true).await;
-    let giver = cluster.others(cluster.leader().await.unwrap())[0];
-    cluster.expect(giver, Call::get("/v1/backup"), 200).await.unwrap();
-    site.ask(Call::delete(format!("/v1/files/{}", file["id"].as_str().unwrap())), 204)
-        .await;
-
-    // Without a backup, the quota is free after a minute and one sweep.
-    tokio::time::sleep(Duration::from_secs(85)).await;
-    assert!(uploads::is_stored(&site.data[giver as usize - 1], &bytes));
-    site.ask(upload(), 409).await;
-
-    // A restart ends the backup.
-    cluster.kill(giver).await.unwrap();
-    cluster.restart(giver).unwrap();
-    site.wait_stored(&bytes, false).await;
-    let uploaded = async || cluster.expect(1, upload(), 201).await;
-    eventually("the quota is free", RELEASE_LIMIT, uploaded).await.unwrap();
-}
-
 fn send() -> Call {
     Call::post(messages("hall"), &json!({"text": "hello"}))
 }
@@ -170,7 +83,7 @@ impl Site {
     async fn start(nodes: u64) -> Option<Self> {
         let disks = SmallDisks::mount(nodes, DISK_BYTES);
         let disks = disks
-            .inspect_err(|why| eprintln!("SKIPPED a test of low disks: {why:#}"))
+            .inspect_err(|why| eprintln!("SKIPPED storage::low_disks: {why:#}"))
             .ok()?;
         let data = (1..=nodes).map(|id| disks.from_outside(id).unwrap()).collect();
         let options = Cluster::options().nodes(nodes).accounts(true).small_disks(disks);
@@ -181,7 +94,6 @@ impl Site {
             &QUOTA_BYTES.to_string(),
         ]);
         let cluster = options.start().await.unwrap();
-        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         cluster.create_room(1, "hall").await.unwrap();
         Some(Self { cluster, data })
     }
@@ -238,5 +150,101 @@ impl Site {
             Ok(())
         };
         eventually("the file comes or goes", WAIT_LIMIT, check).await.unwrap();
+    }
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_low_leader_hands_over_and_the_others_outlive_its_full_disk() {
+        let Some(site) = Site::start(3).await else { return };
+        let cluster = &site.cluster;
+        let low = cluster.leader().await.unwrap();
+        site.leave_free(low, LOW);
+        let leader = cluster.leader_after(low).await.unwrap();
+        cluster.expect(low, send(), 201).await.unwrap();
+
+        let has_stopped = async || {
+            site.leave_free(low, 0);
+            fill(cluster, leader, "hall", 1 << 20, 1).await.unwrap();
+            cluster.node(low).process().ended().ok_or("it runs")
+        };
+        eventually("the full node stops", WAIT_LIMIT, has_stopped)
+            .await
+            .unwrap();
+        cluster.expect(leader, send(), 201).await.unwrap();
+
+        // A second full disk would take the majority.
+        let second = cluster.others(low).into_iter().find(|id| *id != leader).unwrap();
+        site.leave_free(second, LOW);
+        site.wait_sends_get(leader, 507, WAIT_LIMIT).await;
+
+        fs::remove_file(site.ballast(low)).unwrap();
+        cluster.restart(low).unwrap();
+        site.wait_sends_get(low, 201, WAIT_LIMIT).await;
+        cluster.wait_all_ready().await.unwrap();
+        cluster.verify().await.unwrap();
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_files_of_a_deleted_room_make_room_across_a_restart() {
+        let Some(site) = Site::start(1).await else { return };
+        let cluster = &site.cluster;
+        // The files must outlast the restart.
+        let Some(sweep) = cluster.arm_or_skip(1, "sweep-due").await.unwrap() else {
+            return;
+        };
+        cluster.create_room(1, "videos").await.unwrap();
+        for name in ["a", "b", "c", "d"] {
+            let file = site.upload(&uploads::bytes(name, 8 << 20)).await;
+            site.ask(
+                Call::post(messages("videos"), &json!({"text": name, "files": [file]})),
+                201,
+            )
+            .await;
+        }
+        site.leave_free(1, LOW);
+        site.wait_sends_get(1, 507, WAIT_LIMIT).await;
+        site.ask(Call::delete("/v1/rooms/videos"), 204).await;
+        cluster.terminate(1, WAIT_LIMIT).await.unwrap();
+        // This stands for a file whose deletion the node has missed.
+        let missed = uploads::path(&site.data[0], b"missed");
+        fs::create_dir_all(missed.parent().unwrap()).unwrap();
+        fs::write(missed, "missed").unwrap();
+        site.leave_free(1, LOW - (4 << 20));
+        cluster.restart(1).unwrap();
+        site.wait_sends_get(1, 507, WAIT_LIMIT).await;
+        sweep.release();
+        site.wait_stored(b"missed", false).await;
+        site.wait_sends_get(1, 201, RELEASE_LIMIT).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_backup_keeps_a_deleted_file_and_its_quota() {
+        let Some(site) = Site::start(3).await else { return };
+        let cluster = &site.cluster;
+        cluster.create_user(1, "ada").await.unwrap();
+        let session = site.ask(Call::post("/v1/users/ada/sessions", &json!({})), 201).await;
+        let bytes = uploads::bytes("half", QUOTA_BYTES / 2 + 1);
+        let upload = || uploads::upload(&bytes).token(session["token"].as_str().unwrap());
+        let file = site.ask(upload(), 201).await;
+        site.wait_stored(&bytes, true).await;
+        let giver = cluster.others(cluster.leader().await.unwrap())[0];
+        cluster.expect(giver, Call::get("/v1/backup"), 200).await.unwrap();
+        site.ask(Call::delete(format!("/v1/files/{}", file["id"].as_str().unwrap())), 204)
+            .await;
+
+        // Without a backup, the quota is free after a minute and one sweep.
+        tokio::time::sleep(Duration::from_secs(85)).await;
+        assert!(uploads::is_stored(&site.data[giver as usize - 1], &bytes));
+        site.ask(upload(), 409).await;
+
+        // A restart ends the backup.
+        cluster.kill(giver).await.unwrap();
+        cluster.restart(giver).unwrap();
+        site.wait_stored(&bytes, false).await;
+        let uploaded = async || cluster.expect(1, upload(), 201).await;
+        eventually("the quota is free", RELEASE_LIMIT, uploaded).await.unwrap();
     }
 }

@@ -14,9 +14,9 @@ use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
 
-use super::backup::quorate;
+use super::backup::{path_str, quorate};
 use super::damaged_files::find_in_log;
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 const ARCHIVE_BYTES: u64 = 1 << 20;
 
@@ -24,7 +24,6 @@ const ARCHIVE_BYTES: u64 = 1 << 20;
 async fn start(args: &[&str]) -> Arc<Cluster> {
     let options = Cluster::options().serve_args(&[args, &["--search", "off"]].concat());
     let cluster = options.start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     for id in cluster.ids() {
         let file = cluster.node(id).data().join("APPLIED");
         eventually("the node can be refilled", WAIT_LIMIT, async || fs::metadata(&file))
@@ -41,10 +40,7 @@ async fn start_with_tables(args: &[&str]) -> Arc<Cluster> {
     fill(&cluster, 1, "archive", ARCHIVE_BYTES, 1).await.unwrap();
     for id in cluster.ids() {
         cluster.expect(id, Call::get("/v1/rooms/archive"), 200).await.unwrap();
-        cluster.take_snapshot(id).await.unwrap();
-    }
-    for id in cluster.ids() {
-        wait_for_line(&cluster, id, "took a snapshot").await;
+        cluster.complete_snapshot(id, JOIN_TIMEOUT).await.unwrap();
     }
     cluster
 }
@@ -62,7 +58,7 @@ fn flip(path: &Path, offset: u64) {
 }
 
 fn damage_table(cluster: &Cluster, id: u64) {
-    damage_filter(cluster.node(id).data()).unwrap();
+    damage_filter(&cluster.node(id).data().join("state")).unwrap();
 }
 
 /// Damages an entry that the node has synced, and that is not its last write.
@@ -110,31 +106,6 @@ async fn wait_for_data(cluster: &Cluster, ids: &[u64], data: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_scrubber_repairs_the_leaders_log_and_table_but_not_a_third_time() {
-    let cluster = start_with_tables(&["--scrub-interval-s", "1"]).await;
-    let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    let id = cluster.leader().await.unwrap();
-    damage_log(&cluster, id, "first-damage").await;
-    wait_repaired(&cluster, id, 1).await;
-    // This repair restarts the node, which proves that its log is whole again.
-    damage_table(&cluster, id);
-    // Earlier writes could read the filter, or start a compaction that replaces the table.
-    wait_for_line(&cluster, id, "its state is damaged").await;
-    let load = Load::start(&chat, &cluster.ids(), 2, 1);
-    wait_repaired(&cluster, id, 2).await;
-    chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
-    load.stop().await.unwrap();
-    chat.drain_and_check().await.unwrap();
-
-    flip(&cluster.node(id).data().join("state/POINTER"), 0);
-    assert_eq!(
-        cluster.node(id).process().wait_exit(WAIT_LIMIT).await.unwrap().code(),
-        Some(1)
-    );
-    wait_for_line(&cluster, id, "--repairs-per-day is 2").await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_damaged_nodes_wait_for_the_third_and_give_it_the_entries_that_it_lacks() {
     let cluster = start(&[]).await;
     cluster.kill(3).await.unwrap();
@@ -159,56 +130,102 @@ async fn two_damaged_nodes_wait_for_the_third_and_give_it_the_entries_that_it_la
     cluster.verify().await.unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_with_a_damaged_log_replaces_itself_only_beside_a_healthy_majority() {
-    let cluster = start(&["--replace-if-damaged"]).await;
-    damage_log(&cluster, 2, "damaged-entry").await;
-    cluster.kill_together(&[2, 3]).await.unwrap();
-    cluster.restart(2).unwrap();
-    let node = cluster.node(2);
-    node.process().wait_exit(JOIN_TIMEOUT).await.unwrap();
-    wait_for_line(&cluster, 2, "no healthy majority").await;
-    assert!(!node.data().join("aside").exists());
+mod long {
+    use super::*;
 
-    cluster.restart(3).unwrap();
-    cluster.wait_ready(&[1, 3]).await.unwrap();
-    cluster.restart(2).unwrap();
-    wait_repaired(&cluster, 2, 1).await;
-    wait_for_data(&cluster, &[1, 3, 102], "same").await;
-    cluster
-        .expect(2, Call::get("/v1/rooms/damaged-entry"), 200)
-        .await
-        .unwrap();
-    assert!(node.data().join("aside/log").exists());
-    quorate(&cluster, &["erase"], 0).await;
-    assert!(!node.data().join("aside").exists());
-}
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_scrubber_repairs_the_leaders_log_and_table_but_not_a_third_time() {
+        let cluster = start_with_tables(&["--scrub-interval-s", "1"]).await;
+        let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
+        let id = cluster.leader().await.unwrap();
+        damage_log(&cluster, id, "first-damage").await;
+        wait_repaired(&cluster, id, 1).await;
+        // This repair restarts the node, which proves that its log is whole again.
+        let Some(mut scrubber) = cluster.arm_or_skip(id, "scrub-checkpoint").await.unwrap() else {
+            return;
+        };
+        scrubber.wait_reached().await.unwrap();
+        // A compaction may replace a table of the state at any moment. The scrubber's checkpoint keeps its links.
+        let number = |path: &PathBuf| path_str(path).rsplit_once("/checkpoint-")?.1.parse::<u64>().ok();
+        let newest = files_in(&cluster.node(id).data().join("tmp/snapshot")).max_by_key(number);
+        damage_filter(&newest.unwrap()).unwrap();
+        scrubber.release();
+        // Writes could read the filter before the scrubber does.
+        wait_for_line(&cluster, id, "its state is damaged").await;
+        let load = Load::start(&chat, &cluster.ids(), 2, 1);
+        wait_repaired(&cluster, id, 2).await;
+        chat.wait_acknowledged(20, WAIT_LIMIT).await.unwrap();
+        load.stop().await.unwrap();
+        chat.drain_and_check().await.unwrap();
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_has_joined_replaces_itself_too() {
-    let cluster = start(&["--replace-if-damaged"]).await;
-    cluster.kill(3).await.unwrap();
-    cluster.replace(3, &NewNode::new(4)).await.unwrap();
-    damage_log(&cluster, 4, "damaged-entry").await;
-    cluster.kill(4).await.unwrap();
-    cluster.restart(4).unwrap();
-    wait_repaired(&cluster, 4, 1).await;
-    wait_for_data(&cluster, &[1, 2, 104], "same").await;
-}
+        flip(&cluster.node(id).data().join("state/POINTER"), 0);
+        assert_eq!(
+            cluster.node(id).process().wait_exit(WAIT_LIMIT).await.unwrap().code(),
+            Some(1)
+        );
+        wait_for_line(&cluster, id, "--repairs-per-day is 2").await;
+    }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn refills_of_all_nodes_at_once_leave_one_healthy() {
-    let cluster = start(&[]).await;
-    let refill = |id| {
-        cluster.send(
-            id,
-            Call::post(format!("/v1/cluster/nodes/{id}/refill"), &serde_json::json!({})),
-        )
-    };
-    let answers = futures::future::join_all([1, 2, 3].map(refill)).await;
-    assert!(
-        answers.iter().flatten().any(|answer| answer.status == 409),
-        "{answers:?}"
-    );
-    cluster.wait_all_ready().await.unwrap();
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_node_with_a_damaged_log_replaces_itself_only_beside_a_healthy_majority() {
+        let cluster = start(&["--replace-if-damaged"]).await;
+        damage_log(&cluster, 2, "damaged-entry").await;
+        cluster.kill_together(&[2, 3]).await.unwrap();
+        cluster.restart(2).unwrap();
+        let node = cluster.node(2);
+        node.process().wait_exit(JOIN_TIMEOUT).await.unwrap();
+        wait_for_line(&cluster, 2, "no healthy majority").await;
+        assert!(!node.data().join("aside").exists());
+
+        cluster.restart(3).unwrap();
+        cluster.wait_ready(&[1, 3]).await.unwrap();
+        cluster.restart(2).unwrap();
+        wait_repaired(&cluster, 2, 1).await;
+        wait_for_data(&cluster, &[1, 3, 102], "same").await;
+        cluster
+            .expect(2, Call::get("/v1/rooms/damaged-entry"), 200)
+            .await
+            .unwrap();
+        assert!(node.data().join("aside/log").exists());
+        quorate(&cluster, &["erase"], 0).await;
+        assert!(!node.data().join("aside").exists());
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_node_that_has_joined_replaces_itself_too() {
+        let cluster = start(&["--replace-if-damaged"]).await;
+        cluster.kill(3).await.unwrap();
+        cluster.replace(3, &NewNode::new(4)).await.unwrap();
+        damage_log(&cluster, 4, "damaged-entry").await;
+        cluster.kill(4).await.unwrap();
+        cluster.restart(4).unwrap();
+        wait_repaired(&cluster, 4, 1).await;
+        wait_for_data(&cluster, &[1, 2, 104], "same").await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn refills_of_all_nodes_at_once_leave_one_healthy() {
+        let cluster = start(&[]).await;
+        // No refill may end before all three are decided.
+        let mut transfers = Vec::new();
+        for id in cluster.ids() {
+            let Some(hold) = cluster.arm_or_skip(id, "chunk-stored").await.unwrap() else {
+                return;
+            };
+            transfers.push(hold);
+        }
+        let refill = |id| {
+            cluster.send(
+                id,
+                Call::post(format!("/v1/cluster/nodes/{id}/refill"), &serde_json::json!({})),
+            )
+        };
+        let answers = futures::future::join_all([1, 2, 3].map(refill)).await;
+        assert!(
+            answers.iter().flatten().any(|answer| answer.status == 409),
+            "{answers:?}"
+        );
+        drop(transfers);
+        cluster.wait_all_ready().await.unwrap();
+    }
 }

@@ -14,7 +14,6 @@ use quorate_torture::cluster::Cluster;
 use tokio::net::TcpListener;
 
 use super::{RUN_TIMEOUT, path_str};
-use crate::CLUSTER_VERSION;
 
 /// The unit that the load balancer distributes among the nodes.
 #[derive(Debug, Clone, Copy)]
@@ -69,7 +68,6 @@ async fn balancer(cluster: &Cluster, balancing: Balancing) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn backups_and_snapshots_reach_their_node() {
     let cluster = Cluster::options().tls(false).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "porch").await.unwrap();
     for balancing in [Balancing::Requests, Balancing::Connections] {
         let url = balancer(&cluster, balancing).await;

@@ -8,7 +8,6 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 use super::{RUN_TIMEOUT, lock_token, path_str, quorate};
-use crate::CLUSTER_VERSION;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_from_a_node_with_a_wrong_clock_has_the_right_time() {
@@ -17,7 +16,6 @@ async fn a_backup_from_a_node_with_a_wrong_clock_has_the_right_time() {
     };
     let cluster = Cluster::options().tls(false).skewed_clock(3, clock);
     let cluster = cluster.start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let destination = cluster.folder().join("backups");
     let create = [
         "backup",
@@ -42,7 +40,6 @@ async fn a_backup_from_a_node_with_a_wrong_clock_has_the_right_time() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
     let old = Cluster::options().nodes(1).start().await.unwrap();
-    old.wait_version(CLUSTER_VERSION).await.unwrap();
     old.create_room(1, "early").await.unwrap();
     let destination = old.folder().join("backups");
     let create = ["backup", "create", path_str(&destination), "--keep", "1"];

@@ -5,18 +5,15 @@ use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
 
 use super::{path_str, quorate};
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 async fn one_node() -> Cluster {
-    let cluster = Cluster::options().nodes(1).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
-    cluster
+    Cluster::options().nodes(1).start().await.unwrap()
 }
 
 /// Returns a stopped cluster in which node 1 has a restored backup, node 2 is empty, and node 3 has its old directory.
 async fn restored_except_node_3() -> Cluster {
     let cluster = Cluster::options().start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let backups = cluster.folder().join("backups");
     quorate(&cluster, &["backup", "create", path_str(&backups)], 0).await;
     cluster.kill_together(&cluster.ids()).await.unwrap();

@@ -27,7 +27,6 @@ impl Site {
         std::fs::write(&key, "5a".repeat(32)).unwrap();
         let options = options.serve_args(&["--backup-key-file", &key]);
         let cluster = Arc::new(options.start().await.unwrap());
-        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         cluster.create_room(1, "tea").await.unwrap();
         Self {
             cluster,
@@ -166,87 +165,6 @@ async fn a_time_is_restored_with_its_files_although_the_working_node_has_died() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_file_that_came_and_went_in_an_outage_is_restored() {
-    /// Without backups, a deleted file leaves the disk well within this time.
-    const REMOVAL_TIME: Duration = Duration::from_secs(7);
-    let site = Site::start(Cluster::options().nodes(1)).await;
-    let (cluster, moved) = (&site.cluster, format!("{}-unmounted", site.place));
-    site.schedule(&[]).await;
-    std::fs::rename(&site.place, &moved).unwrap();
-    let file = File::upload(cluster, 1, "brief", 1000).await;
-    let moment = site.say(1, "while the file exists").await;
-    let delete = Call::delete(format!("/v1/files/{}", file.id));
-    cluster.expect(1, delete, 204).await.unwrap();
-    // Neither an erasure nor a restart may remove it.
-    quorate(cluster, &["erase", "--timeout", "1"], 1).await;
-    cluster.kill(1).await.unwrap();
-    cluster.restart(1).unwrap();
-    cluster.wait_all_ready().await.unwrap();
-    let is_gone = async || file.holders(cluster).is_empty().then_some(()).ok_or("it is there");
-    assert!(eventually("the file goes", REMOVAL_TIME, is_gone).await.is_err());
-
-    std::fs::rename(&moved, &site.place).unwrap();
-    site.backed_up(1).await;
-    file.assert_served(&site.restore(&moment).await.0).await;
-    eventually("the file goes", WAIT_LIMIT, is_gone).await.unwrap();
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_erased_user_is_erased_again_and_leaves_the_place_with_the_old_bases() {
-    const MARK: &str = "qzxjvk wrote this";
-    let site = Site::start(Cluster::options().nodes(1)).await;
-    let cluster = &site.cluster;
-    for user in ["ada", "gone"] {
-        cluster.create_user(1, user).await.unwrap();
-        let sent = Call::post(messages("tea"), &json!({ "text": MARK })).as_user(user);
-        cluster.expect(1, sent, 201).await.unwrap();
-    }
-    // Only a message still knows this user's name.
-    let gone = cluster
-        .expect(1, Call::get("/v1/users/gone"), 200)
-        .await
-        .unwrap()
-        .json()
-        .unwrap()["id"]
-        .take();
-    cluster
-        .expect(1, Call::put("/v1/undo", &json!({"within_ms": 0})), 204)
-        .await
-        .unwrap();
-    quorate(cluster, &["user", "delete", "gone"], 0).await;
-    site.schedule(&[]).await;
-    let before = site.say(1, "stays").await;
-    for erase in ["ada?erase=true".to_owned(), format!("gone?erase=true&id={gone}")] {
-        cluster
-            .expect(1, Call::delete(format!("/v1/users/{erase}")), 202)
-            .await
-            .unwrap();
-    }
-    let is_listed = async || match files_below(site.place.as_ref()) {
-        all if all.iter().filter(|it| it.parent().unwrap().ends_with("erased")).count() == 2 => Ok(()),
-        all => Err(format!("{all:?}")),
-    };
-    eventually("the place lists both", WAIT_LIMIT, is_listed).await.unwrap();
-    let erased = site.backed_up(1).await;
-
-    let (trial, said) = site.restore(&before).await;
-    assert!(said.contains("Users erased again: 2"), "{said}");
-    assert_eq!(said_in(&trial, "tea").await, ["stays"]);
-    assert_eq!(find_text(trial.node(1).data(), MARK), None);
-
-    site.schedule(&["--every", "1s", "--keep", "2s"]).await;
-    let has_expired = async || match site.spans().await {
-        spans if spans.first().and_then(|span| span["from"].as_str()) > Some(&erased) => Ok(()),
-        spans => Err(format!("{spans:?}")),
-    };
-    eventually("the old bases are gone", 2 * WAIT_LIMIT, has_expired)
-        .await
-        .unwrap();
-    quorate(cluster, &["backup", "unschedule"], 0).await;
-    site.backup("verify", &["--require-all-files"], 0).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_operators_mistakes_are_named() {
     let site = Site::start(Cluster::options().nodes(1)).await;
     let cluster = &site.cluster;
@@ -298,4 +216,89 @@ async fn an_operators_mistakes_are_named() {
 
 async fn quorate_output(cluster: &Cluster, command: &str) -> String {
     cli::run(cluster.cli(&[command]), RUN_TIMEOUT).await.unwrap().stdout
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_file_that_came_and_went_in_an_outage_is_restored() {
+        /// Without backups, a deleted file leaves the disk well within this time.
+        const REMOVAL_TIME: Duration = Duration::from_secs(7);
+        let site = Site::start(Cluster::options().nodes(1)).await;
+        let (cluster, moved) = (&site.cluster, format!("{}-unmounted", site.place));
+        site.schedule(&[]).await;
+        std::fs::rename(&site.place, &moved).unwrap();
+        let file = File::upload(cluster, 1, "brief", 1000).await;
+        let moment = site.say(1, "while the file exists").await;
+        let delete = Call::delete(format!("/v1/files/{}", file.id));
+        cluster.expect(1, delete, 204).await.unwrap();
+        // Neither an erasure nor a restart may remove it.
+        quorate(cluster, &["erase", "--timeout", "1"], 1).await;
+        cluster.kill(1).await.unwrap();
+        cluster.restart(1).unwrap();
+        cluster.wait_all_ready().await.unwrap();
+        let is_gone = async || file.holders(cluster).is_empty().then_some(()).ok_or("it is there");
+        assert!(eventually("the file goes", REMOVAL_TIME, is_gone).await.is_err());
+
+        std::fs::rename(&moved, &site.place).unwrap();
+        site.backed_up(1).await;
+        file.assert_served(&site.restore(&moment).await.0).await;
+        eventually("the file goes", WAIT_LIMIT, is_gone).await.unwrap();
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn an_erased_user_is_erased_again_and_leaves_the_place_with_the_old_bases() {
+        const MARK: &str = "qzxjvk wrote this";
+        let site = Site::start(Cluster::options().nodes(1)).await;
+        let cluster = &site.cluster;
+        for user in ["ada", "gone"] {
+            cluster.create_user(1, user).await.unwrap();
+            let sent = Call::post(messages("tea"), &json!({ "text": MARK })).as_user(user);
+            cluster.expect(1, sent, 201).await.unwrap();
+        }
+        // Only a message still knows this user's name.
+        let gone = cluster
+            .expect(1, Call::get("/v1/users/gone"), 200)
+            .await
+            .unwrap()
+            .json()
+            .unwrap()["id"]
+            .take();
+        cluster
+            .expect(1, Call::put("/v1/undo", &json!({"within_ms": 0})), 204)
+            .await
+            .unwrap();
+        quorate(cluster, &["user", "delete", "gone"], 0).await;
+        site.schedule(&[]).await;
+        let before = site.say(1, "stays").await;
+        for erase in ["ada?erase=true".to_owned(), format!("gone?erase=true&id={gone}")] {
+            cluster
+                .expect(1, Call::delete(format!("/v1/users/{erase}")), 202)
+                .await
+                .unwrap();
+        }
+        let is_listed = async || match files_below(site.place.as_ref()) {
+            all if all.iter().filter(|it| it.parent().unwrap().ends_with("erased")).count() == 2 => Ok(()),
+            all => Err(format!("{all:?}")),
+        };
+        eventually("the place lists both", WAIT_LIMIT, is_listed).await.unwrap();
+        let erased = site.backed_up(1).await;
+
+        let (trial, said) = site.restore(&before).await;
+        assert!(said.contains("Users erased again: 2"), "{said}");
+        assert_eq!(said_in(&trial, "tea").await, ["stays"]);
+        assert_eq!(find_text(trial.node(1).data(), MARK), None);
+
+        site.schedule(&["--every", "1s", "--keep", "2s"]).await;
+        let has_expired = async || match site.spans().await {
+            spans if spans.first().and_then(|span| span["from"].as_str()) > Some(&erased) => Ok(()),
+            spans => Err(format!("{spans:?}")),
+        };
+        eventually("the old bases are gone", 2 * WAIT_LIMIT, has_expired)
+            .await
+            .unwrap();
+        quorate(cluster, &["backup", "unschedule"], 0).await;
+        site.backup("verify", &["--require-all-files"], 0).await;
+    }
 }

@@ -5,7 +5,6 @@ use super::*;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_recovery_stops_before_the_named_entry_unless_it_is_applied() {
     let old = Cluster::options().nodes(1).start().await.unwrap();
-    old.wait_version(CLUSTER_VERSION).await.unwrap();
     old.create_room(1, "kept").await.unwrap();
     let last = old.membership(1).await.unwrap()["nodes"][0]["applied"]
         .as_u64()

@@ -20,78 +20,6 @@ async fn start(store: &Store, options: Options) -> Site {
     site
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_log_outlasts_an_outage_within_its_bound_and_has_a_gap_beyond_it() {
-    let root = tempfile::tempdir().unwrap();
-    let store = Store::start(root.path().to_owned()).await;
-    let site = start(
-        &store,
-        Cluster::options().nodes(1).serve_args(&["--log-bytes-max", "1048576"]),
-    )
-    .await;
-    let cluster = &site.cluster;
-    let spans = async || {
-        let list = ["backup", "list", DESTINATION, "--output", "json"];
-        let listed: Value = serde_json::from_str(&store.quorate(cluster, &list, 0).await.stdout).unwrap();
-        listed["scheduled"][0]["restorable"].as_array().unwrap().len()
-    };
-
-    store.handle(|method, path, _| match method {
-        "GET" if path.contains("probe") => Handling::Raw(404, ""),
-        _ => Handling::Serve,
-    });
-    let refused = store.quorate(cluster, &["backup", "schedule", DESTINATION], 1).await;
-    assert!(refused.stderr.contains("do not share the place"), "{refused:?}");
-    store.handle(|_, _, _| Handling::Serve);
-    site.schedule(&[]).await;
-
-    let snapshots = || {
-        cluster
-            .node(1)
-            .process()
-            .log_since(0)
-            .matches("took a snapshot")
-            .count()
-    };
-    let mut promised = Value::Null;
-    for (mib, expected) in [(2, 1), (5, 2)] {
-        if expected == 2 {
-            // The gap follows some idle time, which no entry of the log records.
-            site.backed_up(1).await;
-        }
-        store.handle(|_, _, _| Handling::S3Error(503, "the store is down"));
-        quorate_torture::chat::fill(cluster, 1, "tea", mib << 20, mib)
-            .await
-            .unwrap();
-        // A purge leaves the last entries.
-        for _ in 0..70 {
-            site.say(1, "during the outage").await;
-        }
-        promised = site.wait_for(1, "it is reported", |it| fails_at(it, "log", "")).await["restorable_until"].take();
-        let before = snapshots();
-        cluster.take_snapshot(1).await.unwrap();
-        let is_cut = async || (snapshots() > before).then_some(()).ok_or("no snapshot");
-        eventually("the node compacts its log", WAIT_LIMIT, is_cut)
-            .await
-            .unwrap();
-        store.handle(|_, _, _| Handling::Serve);
-        site.backed_up(1).await;
-        assert_eq!(spans().await, expected, "after {mib} MiB");
-    }
-    for until in [promised.as_str().unwrap(), "latest"] {
-        let verify = [
-            "backup",
-            "verify",
-            DESTINATION,
-            "--key-file",
-            &site.key,
-            "--until",
-            until,
-        ];
-        store.quorate(cluster, &verify, 0).await;
-    }
-}
-
 async fn whole_hall(cluster: &Cluster) -> Vec<Value> {
     let mut all: Vec<Value> = Vec::new();
     loop {
@@ -104,46 +32,110 @@ async fn whole_hall(cluster: &Cluster) -> Vec<Value> {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn ten_random_times_are_restored_after_twenty_killed_leaders_and_an_outage() {
-    let root = tempfile::tempdir().unwrap();
-    let store = Store::start(root.path().to_owned()).await;
-    let site = start(&store, Cluster::options()).await;
-    let cluster = &site.cluster;
-    let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    site.schedule(&["--every", "10s"]).await;
-    let load = Load::on_all_nodes(&chat, 2, 0);
-    for round in 0..20 {
-        store.handle(move |_, _, _| match round {
-            8..12 => Handling::S3Error(503, "the store is down"),
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_log_outlasts_an_outage_within_its_bound_and_has_a_gap_beyond_it() {
+        let root = tempfile::tempdir().unwrap();
+        let store = Store::start(root.path().to_owned()).await;
+        let site = start(
+            &store,
+            Cluster::options().nodes(1).serve_args(&["--log-bytes-max", "1048576"]),
+        )
+        .await;
+        let cluster = &site.cluster;
+        let spans = async || {
+            let list = ["backup", "list", DESTINATION, "--output", "json"];
+            let listed: Value = serde_json::from_str(&store.quorate(cluster, &list, 0).await.stdout).unwrap();
+            listed["scheduled"][0]["restorable"].as_array().unwrap().len()
+        };
+
+        store.handle(|method, path, _| match method {
+            "GET" if path.contains("probe") => Handling::Raw(404, ""),
             _ => Handling::Serve,
         });
-        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
-        let leader = cluster.leader().await.unwrap();
-        cluster.kill(leader).await.unwrap();
-        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
-        cluster.restart(leader).unwrap();
-        cluster.wait_all_ready().await.unwrap();
-    }
-    load.stop().await.unwrap();
-    let all = whole_hall(cluster).await;
-    site.backed_up(1).await;
-    cluster.kill_together(&cluster.ids()).await.unwrap();
+        let refused = store.quorate(cluster, &["backup", "schedule", DESTINATION], 1).await;
+        assert!(refused.stderr.contains("do not share the place"), "{refused:?}");
+        store.handle(|_, _, _| Handling::Serve);
+        site.schedule(&[]).await;
 
-    let mut random = ChaCha8Rng::seed_from_u64(1);
-    for number in 0..10 {
-        let time = all[random.random_range(0..all.len())]["sent_at"].as_str();
-        let folder = cluster.folder().join(format!("restored-{number}"));
-        let dir = folder.join("node-1");
-        let moment = ["--until", time.unwrap(), "--data-dir", path_str(&dir)];
-        let restore = [
-            &["backup", "restore", DESTINATION, "--key-file", &site.key][..],
-            &moment,
-        ]
-        .concat();
-        store.quorate(cluster, &restore, 0).await;
-        let restored = whole_hall(&site.start_on(&folder).await).await;
-        let expected = all.iter().take_while(|message| message["sent_at"].as_str() <= time);
-        assert!(restored.iter().eq(expected), "{time:?}: {} messages", restored.len());
+        let mut promised = Value::Null;
+        for (mib, expected) in [(2, 1), (5, 2)] {
+            if expected == 2 {
+                // The gap follows some idle time, which no entry of the log records.
+                site.backed_up(1).await;
+            }
+            store.handle(|_, _, _| Handling::S3Error(503, "the store is down"));
+            quorate_torture::chat::fill(cluster, 1, "tea", mib << 20, mib)
+                .await
+                .unwrap();
+            // A purge leaves the last entries.
+            for _ in 0..70 {
+                site.say(1, "during the outage").await;
+            }
+            promised =
+                site.wait_for(1, "it is reported", |it| fails_at(it, "log", "")).await["restorable_until"].take();
+            cluster.complete_snapshot(1, WAIT_LIMIT).await.unwrap();
+            store.handle(|_, _, _| Handling::Serve);
+            site.backed_up(1).await;
+            assert_eq!(spans().await, expected, "after {mib} MiB");
+        }
+        for until in [promised.as_str().unwrap(), "latest"] {
+            let verify = [
+                "backup",
+                "verify",
+                DESTINATION,
+                "--key-file",
+                &site.key,
+                "--until",
+                until,
+            ];
+            store.quorate(cluster, &verify, 0).await;
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn ten_random_times_are_restored_after_twenty_killed_leaders_and_an_outage() {
+        let root = tempfile::tempdir().unwrap();
+        let store = Store::start(root.path().to_owned()).await;
+        let site = start(&store, Cluster::options()).await;
+        let cluster = &site.cluster;
+        let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
+        site.schedule(&["--every", "10s"]).await;
+        let load = Load::on_all_nodes(&chat, 2, 0);
+        for round in 0..20 {
+            store.handle(move |_, _, _| match round {
+                8..12 => Handling::S3Error(503, "the store is down"),
+                _ => Handling::Serve,
+            });
+            chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
+            let leader = cluster.leader().await.unwrap();
+            cluster.kill(leader).await.unwrap();
+            chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
+            cluster.restart(leader).unwrap();
+            cluster.wait_all_ready().await.unwrap();
+        }
+        load.stop().await.unwrap();
+        let all = whole_hall(cluster).await;
+        site.backed_up(1).await;
+        cluster.kill_together(&cluster.ids()).await.unwrap();
+
+        let mut random = ChaCha8Rng::seed_from_u64(1);
+        for number in 0..10 {
+            let time = all[random.random_range(0..all.len())]["sent_at"].as_str();
+            let folder = cluster.folder().join(format!("restored-{number}"));
+            let dir = folder.join("node-1");
+            let moment = ["--until", time.unwrap(), "--data-dir", path_str(&dir)];
+            let restore = [
+                &["backup", "restore", DESTINATION, "--key-file", &site.key][..],
+                &moment,
+            ]
+            .concat();
+            store.quorate(cluster, &restore, 0).await;
+            let restored = whole_hall(&site.start_on(&folder).await).await;
+            let expected = all.iter().take_while(|message| message["sent_at"].as_str() <= time);
+            assert!(restored.iter().eq(expected), "{time:?}: {} messages", restored.len());
+        }
     }
 }

@@ -7,12 +7,11 @@ use quorate_torture::cluster::Cluster;
 use serde_json::Value;
 
 use super::{DESTINATION, Handling, Store};
+use crate::WAIT_LIMIT;
 use crate::storage::backup::{path_str, quorate};
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 pub(super) async fn start() -> (Cluster, Store) {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let store = Store::start(cluster.folder().join("s3")).await;
     store.pieces.add_permits(1000);
     (cluster, store)
@@ -63,40 +62,6 @@ async fn backups_under_any_prefix_are_found_also_where_the_last_release_put_them
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_locked_bucket_gets_backups_and_keep_fails_if_it_removes_nothing() {
-    let (cluster, store) = start().await;
-    let create = ["backup", "create", DESTINATION, "--keep", "1"];
-    store.handle(|method, _, headers| match method {
-        "PUT" if !headers.contains_key("x-amz-checksum-sha256") => {
-            Handling::S3Error(400, "Object Lock needs Content-MD5 or x-amz-checksum-")
-        }
-        "POST" => Handling::S3Error(400, "there is no DeleteObjects"),
-        _ => Handling::Serve,
-    });
-    for _ in 0..2 {
-        store.quorate(&cluster, &create, 0).await;
-    }
-    assert_eq!(store.list(&cluster).await.len(), 1);
-
-    for (handling, said, whole) in [
-        (Handling::S3Error(403, "it is under retention"), "under retention", 2),
-        (Handling::Raw(200, ""), "still exists", 3),
-    ] {
-        store.handle(move |method, _, _| if method == "DELETE" { handling } else { Handling::Serve });
-        let made = store.quorate(&cluster, &create, 1).await;
-        assert!(
-            made.stderr.contains(said) && made.stdout.starts_with("quorate-"),
-            "{made:?}"
-        );
-        let listed = store.list(&cluster).await;
-        assert_eq!(listed.iter().filter(|(_, state)| state == "whole").count(), whole);
-        store
-            .quorate(&cluster, &["backup", "verify", DESTINATION, &listed[0].0], 0)
-            .await;
-    }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_upload_that_stalls_is_repeated() {
     let (cluster, store) = start().await;
     let has_stalled = AtomicBool::new(false);
@@ -111,4 +76,42 @@ async fn an_upload_that_stalls_is_repeated() {
     let made = cli::run(create, 3 * WAIT_LIMIT).await.unwrap();
     assert_eq!(made.code, Some(0), "{made:?}");
     store.quorate(&cluster, &["backup", "verify", DESTINATION], 0).await;
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_locked_bucket_gets_backups_and_keep_fails_if_it_removes_nothing() {
+        let (cluster, store) = start().await;
+        let create = ["backup", "create", DESTINATION, "--keep", "1"];
+        store.handle(|method, _, headers| match method {
+            "PUT" if !headers.contains_key("x-amz-checksum-sha256") => {
+                Handling::S3Error(400, "Object Lock needs Content-MD5 or x-amz-checksum-")
+            }
+            "POST" => Handling::S3Error(400, "there is no DeleteObjects"),
+            _ => Handling::Serve,
+        });
+        for _ in 0..2 {
+            store.quorate(&cluster, &create, 0).await;
+        }
+        assert_eq!(store.list(&cluster).await.len(), 1);
+
+        for (handling, said, whole) in [
+            (Handling::S3Error(403, "it is under retention"), "under retention", 2),
+            (Handling::Raw(200, ""), "still exists", 3),
+        ] {
+            store.handle(move |method, _, _| if method == "DELETE" { handling } else { Handling::Serve });
+            let made = store.quorate(&cluster, &create, 1).await;
+            assert!(
+                made.stderr.contains(said) && made.stdout.starts_with("quorate-"),
+                "{made:?}"
+            );
+            let listed = store.list(&cluster).await;
+            assert_eq!(listed.iter().filter(|(_, state)| state == "whole").count(), whole);
+            store
+                .quorate(&cluster, &["backup", "verify", DESTINATION, &listed[0].0], 0)
+                .await;
+        }
+    }
 }

@@ -4,7 +4,6 @@ use quorate_torture::data_files::falsify_backup;
 
 use super::*;
 use crate::replication::snapshots::{LOG_ARGS, purge};
-use crate::storage::backup::path_str;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_comes_from_a_healthy_node_and_replaces_another_only_when_it_is_proven() {
@@ -52,19 +51,23 @@ async fn a_backup_comes_from_a_healthy_node_and_replaces_another_only_when_it_is
     assert_eq!(files_in(&destination).count(), 3);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lost_node_is_replaced_although_the_leaders_table_is_damaged() {
-    let cluster = start_with_tables(&LOG_ARGS).await;
-    for _ in 0..100 {
-        cluster.wait_writable(1, "archive").await.unwrap();
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_lost_node_is_replaced_although_the_leaders_table_is_damaged() {
+        let cluster = start_with_tables(&LOG_ARGS).await;
+        for _ in 0..100 {
+            cluster.wait_writable(1, "archive").await.unwrap();
+        }
+        purge(&cluster, &cluster.ids()).await;
+        let leader = cluster.leader().await.unwrap();
+        let lost = cluster.others(leader)[0];
+        damage_table(&cluster, leader);
+        cluster.kill(lost).await.unwrap();
+        cluster.replace(lost, &NewNode::new(4)).await.unwrap();
+        wait_repaired(&cluster, leader, 1).await;
+        cluster.verify().await.unwrap();
+        wait_repaired(&cluster, 4, 0).await;
     }
-    purge(&cluster, &cluster.ids()).await;
-    let leader = cluster.leader().await.unwrap();
-    let lost = cluster.others(leader)[0];
-    damage_table(&cluster, leader);
-    cluster.kill(lost).await.unwrap();
-    cluster.replace(lost, &NewNode::new(4)).await.unwrap();
-    wait_repaired(&cluster, leader, 1).await;
-    cluster.verify().await.unwrap();
-    wait_repaired(&cluster, 4, 0).await;
 }

@@ -38,101 +38,110 @@ async fn the_logs_of_three_damaged_nodes_add_what_the_backups_lack() {
     file.assert_served(&new).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_proof_finds_a_damaged_table_and_the_next_base_stores_it_again() {
-    let site = Site::start(Cluster::options().nodes(1)).await;
-    quorate_torture::chat::fill(&site.cluster, 1, "tea", 1 << 20, 1)
-        .await
-        .unwrap();
-    site.schedule(&[]).await;
-    site.wait_for(1, "it is proven", |it| it["proven_at"].is_string()).await;
-    let size = |path: &PathBuf| path.metadata().unwrap().len();
-    let table = stored_in(&site, "contents").into_iter().max_by_key(size).unwrap();
-    flip_a_bit(&table);
-    assert!(site.backup("verify", &[], 1).await.stderr.contains("is damaged"));
+mod long {
+    use super::*;
 
-    // The next base takes the table for stored.
-    site.schedule(&["--every", "1s", "--keep", "2s"]).await;
-    let is_found = async || match site.cluster.node(1).process().log_since(0) {
-        log if log.contains("is damaged") => Ok(format!("{:.3}", Timestamp::now())),
-        log => Err(log),
-    };
-    let found_at = eventually("a proof finds it", WAIT_LIMIT, is_found).await.unwrap();
-    site.wait_for(1, "a later proof passes", |it| {
-        it["proven_at"].as_str() > Some(&found_at)
-    })
-    .await;
-    quorate(&site.cluster, &["backup", "unschedule"], 0).await;
-    site.backup("verify", &[], 0).await;
-    let large = stored_in(&site, "contents").into_iter().filter(|it| size(it) > 500_000);
-    assert_eq!(large.collect::<Vec<_>>(), [table], "all bases share the table");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_damaged_segment_costs_only_the_times_from_it_on() {
-    let site = Site::start(Cluster::options().nodes(1)).await;
-    site.schedule(&[]).await;
-    site.say(1, "before the damage").await;
-    site.backed_up(1).await;
-    site.say(1, "in the damaged segment").await;
-    site.backed_up(1).await;
-    site.cluster.kill(1).await.unwrap();
-    flip_a_bit(&stored_in(&site, "log").into_iter().max().unwrap());
-
-    let said = site.backup("verify", &[], 1).await.stderr;
-    let (_, until) = said.trim().split_once("the log is whole until ").expect(&said);
-    assert_eq!(
-        said_in(&site.restore(until).await.0, "tea").await,
-        ["before the damage"]
-    );
-
-    let (node, folder) = (site.cluster.node(1), site.cluster.folder().join("new"));
-    let into = folder.join("node-1");
-    let recover = [
-        "recover",
-        path_str(node.data()),
-        "--into",
-        path_str(&into),
-        "--accept-data-loss",
-    ];
-    let backup = ["--backup", &site.place, "--key-file", &site.key];
-    quorate(&site.cluster, &[&recover[..], &backup].concat(), 0).await;
-    assert_eq!(said_in(&site.start_on(&folder).await, "tea").await.len(), 2);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_file_that_has_gone_from_the_place_is_noticed() {
-    let site = Site::start(Cluster::options().nodes(1)).await;
-    File::upload(&site.cluster, 1, "in the base", 100_000).await;
-    site.schedule(&[]).await;
-    site.wait_for(1, "it is proven", |it| it["proven_at"].is_string()).await;
-    File::upload(&site.cluster, 1, "after the base", 100_001).await;
-    site.backed_up(1).await;
-    let lost = stored_in(&site, "log").into_iter().max().unwrap();
-    site.say(1, "after the lost segment").await;
-    site.backed_up(1).await;
-
-    let is_upload = |path: &PathBuf| path.metadata().unwrap().len() / 1000 == 100;
-    let uploads: Vec<_> = stored_in(&site, "contents").into_iter().filter(is_upload).collect();
-    assert_eq!(uploads.len(), 2);
-    let verify = ["backup", "verify", &site.place, "--key-file", &site.key];
-    let ends_with = async |code| {
-        let output = cli::run(site.cluster.cli(&verify), RUN_TIMEOUT).await.unwrap();
-        (output.code == Some(code)).then_some(()).ok_or(format!("{output:?}"))
-    };
-    for path in uploads {
-        let bytes = std::fs::read(&path).unwrap();
-        std::fs::remove_file(&path).unwrap();
-        // The next head says that the later file was stored.
-        eventually("it is missed", WAIT_LIMIT, async || ends_with(1).await)
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_proof_finds_a_damaged_table_and_the_next_base_stores_it_again() {
+        let site = Site::start(Cluster::options().nodes(1)).await;
+        quorate_torture::chat::fill(&site.cluster, 1, "tea", 1 << 20, 1)
             .await
             .unwrap();
-        std::fs::write(path, bytes).unwrap();
+        site.schedule(&[]).await;
+        site.wait_for(1, "it is proven", |it| it["proven_at"].is_string()).await;
+        let size = |path: &PathBuf| path.metadata().unwrap().len();
+        let table = stored_in(&site, "contents").into_iter().max_by_key(size).unwrap();
+        flip_a_bit(&table);
+        assert!(site.backup("verify", &[], 1).await.stderr.contains("is damaged"));
+
+        // The next base takes the table for stored.
+        site.schedule(&["--every", "1s", "--keep", "2s"]).await;
+        let is_found = async || match site.cluster.node(1).process().log_since(0) {
+            log if log.contains("is damaged") => Ok(format!("{:.3}", Timestamp::now())),
+            log => Err(log),
+        };
+        let found_at = eventually("a proof finds it", WAIT_LIMIT, is_found).await.unwrap();
+        site.wait_for(1, "a later proof passes", |it| {
+            it["proven_at"].as_str() > Some(&found_at)
+        })
+        .await;
+        quorate(&site.cluster, &["backup", "unschedule"], 0).await;
+        site.backup("verify", &[], 0).await;
+        let large = stored_in(&site, "contents").into_iter().filter(|it| size(it) > 500_000);
+        assert_eq!(large.collect::<Vec<_>>(), [table], "all bases share the table");
     }
 
-    std::fs::remove_file(lost).unwrap();
-    ends_with(1).await.unwrap();
-    eventually("the node copies it again", 3 * WAIT_LIMIT, async || ends_with(0).await)
-        .await
-        .unwrap();
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_damaged_segment_costs_only_the_times_from_it_on() {
+        let site = Site::start(Cluster::options().nodes(1)).await;
+        site.schedule(&[]).await;
+        site.say(1, "before the damage").await;
+        site.backed_up(1).await;
+        site.say(1, "in the damaged segment").await;
+        site.backed_up(1).await;
+        site.cluster.kill(1).await.unwrap();
+        flip_a_bit(&stored_in(&site, "log").into_iter().max().unwrap());
+
+        let said = site.backup("verify", &[], 1).await.stderr;
+        let (_, until) = said.trim().split_once("the log is whole until ").expect(&said);
+        assert_eq!(
+            said_in(&site.restore(until).await.0, "tea").await,
+            ["before the damage"]
+        );
+
+        let (node, folder) = (site.cluster.node(1), site.cluster.folder().join("new"));
+        let into = folder.join("node-1");
+        let recover = [
+            "recover",
+            path_str(node.data()),
+            "--into",
+            path_str(&into),
+            "--accept-data-loss",
+        ];
+        let backup = ["--backup", &site.place, "--key-file", &site.key];
+        quorate(&site.cluster, &[&recover[..], &backup].concat(), 0).await;
+        assert_eq!(said_in(&site.start_on(&folder).await, "tea").await.len(), 2);
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_file_that_has_gone_from_the_place_is_noticed() {
+        let site = Site::start(Cluster::options().nodes(1)).await;
+        // The node must not copy the lost segment again before `verify` has missed it.
+        let Some(check) = site.cluster.arm_or_skip(1, "backup-check-due").await.unwrap() else {
+            return;
+        };
+        File::upload(&site.cluster, 1, "in the base", 100_000).await;
+        site.schedule(&[]).await;
+        site.wait_for(1, "it is proven", |it| it["proven_at"].is_string()).await;
+        File::upload(&site.cluster, 1, "after the base", 100_001).await;
+        site.backed_up(1).await;
+        let lost = stored_in(&site, "log").into_iter().max().unwrap();
+        site.say(1, "after the lost segment").await;
+        site.backed_up(1).await;
+
+        let is_upload = |path: &PathBuf| path.metadata().unwrap().len() / 1000 == 100;
+        let uploads: Vec<_> = stored_in(&site, "contents").into_iter().filter(is_upload).collect();
+        assert_eq!(uploads.len(), 2);
+        let verify = ["backup", "verify", &site.place, "--key-file", &site.key];
+        let ends_with = async |code| {
+            let output = cli::run(site.cluster.cli(&verify), RUN_TIMEOUT).await.unwrap();
+            (output.code == Some(code)).then_some(()).ok_or(format!("{output:?}"))
+        };
+        for path in uploads {
+            let bytes = std::fs::read(&path).unwrap();
+            std::fs::remove_file(&path).unwrap();
+            // The next head says that the later file was stored.
+            eventually("it is missed", WAIT_LIMIT, async || ends_with(1).await)
+                .await
+                .unwrap();
+            std::fs::write(path, bytes).unwrap();
+        }
+
+        std::fs::remove_file(lost).unwrap();
+        ends_with(1).await.unwrap();
+        check.release();
+        eventually("the node copies it again", 3 * WAIT_LIMIT, async || ends_with(0).await)
+            .await
+            .unwrap();
+    }
 }

@@ -113,76 +113,80 @@ async fn a_strict_restore_repeats_the_deletions_that_took_effect() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_successors_deletions_are_repeated_only_for_what_existed_at_the_fork() {
-    let ask = async |cluster: &Cluster, call: Call, status| cluster.expect(1, call, status).await.unwrap();
-    let redact = |seq: u64| Call::delete(format!("{}/{seq}", messages("tea")));
-    let reactions = "/v1/rooms/tea/messages/1/reactions";
-    let create = async |cluster: &Cluster, name: &str| {
-        cluster.create_room(1, name).await.unwrap();
-        cluster.create_user(1, name).await.unwrap();
-        ask(cluster, Call::put(format!("{reactions}/{name}"), &json!({})), 204).await;
-        let file = File::upload(cluster, 1, name, 100).await.id;
-        [
-            format!("/v1/rooms/{name}"),
-            format!("/v1/users/{name}"),
-            format!("/v1/files/{file}"),
-        ]
-    };
-    let mut site = Site::start(Cluster::options().nodes(1)).await;
-    quorate(&site.cluster, &["policy", "set", "--strict-deletion", "true"], 0).await;
-    site.schedule(&[]).await;
-    site.say(1, "kept").await;
-    let older = create(&site.cluster, "older").await;
-    let before = site.say(1, "redacted by the successor").await;
-    let fork = site.say(1, "fork").await;
-    let newer = create(&site.cluster, "newer").await;
-    site.say(1, "same seq").await;
-    site.say(1, "newer").await;
-    let after = site.say(1, "redacted by the first cluster").await;
-    ask(&site.cluster, redact(6), 204).await;
-    site.backed_up(1).await;
-    site.cluster.kill(1).await.unwrap();
+mod long {
+    use super::*;
 
-    let successor = Arc::new(site.restore(&fork).await.0);
-    // The successor's data is in the folder of the first cluster.
-    let _first = std::mem::replace(&mut site.cluster, successor);
-    site.schedule(&[]).await;
-    site.say(1, "takes seq 4").await;
-    let removal = Call::delete(format!("{reactions}/older"));
-    for call in older
-        .iter()
-        .map(|path| Call::delete(path.as_str()))
-        .chain([redact(2), redact(4), removal])
-    {
-        ask(&site.cluster, call, 204).await;
-    }
-    site.backed_up(1).await;
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_successors_deletions_are_repeated_only_for_what_existed_at_the_fork() {
+        let ask = async |cluster: &Cluster, call: Call, status| cluster.expect(1, call, status).await.unwrap();
+        let redact = |seq: u64| Call::delete(format!("{}/{seq}", messages("tea")));
+        let reactions = "/v1/rooms/tea/messages/1/reactions";
+        let create = async |cluster: &Cluster, name: &str| {
+            cluster.create_room(1, name).await.unwrap();
+            cluster.create_user(1, name).await.unwrap();
+            ask(cluster, Call::put(format!("{reactions}/{name}"), &json!({})), 204).await;
+            let file = File::upload(cluster, 1, name, 100).await.id;
+            [
+                format!("/v1/rooms/{name}"),
+                format!("/v1/users/{name}"),
+                format!("/v1/files/{file}"),
+            ]
+        };
+        let mut site = Site::start(Cluster::options().nodes(1)).await;
+        quorate(&site.cluster, &["policy", "set", "--strict-deletion", "true"], 0).await;
+        site.schedule(&[]).await;
+        site.say(1, "kept").await;
+        let older = create(&site.cluster, "older").await;
+        let before = site.say(1, "redacted by the successor").await;
+        let fork = site.say(1, "fork").await;
+        let newer = create(&site.cluster, "newer").await;
+        site.say(1, "same seq").await;
+        site.say(1, "newer").await;
+        let after = site.say(1, "redacted by the first cluster").await;
+        ask(&site.cluster, redact(6), 204).await;
+        site.backed_up(1).await;
+        site.cluster.kill(1).await.unwrap();
 
-    for (moment, to, texts) in [
-        (&before, "before", &["kept", ""][..]),
-        (&after, "after", &["kept", "", "fork", "same seq", "newer", ""]),
-    ] {
-        site.backup("restore", &["--until", moment, "--room", "tea", "--to", to], 0)
-            .await;
-        assert_eq!(said_in(&site.cluster, to).await, texts);
-    }
-    let (trial, said) = site.restore(&after).await;
-    assert!(
-        said.contains("(files: 1, messages: 2, reactions: 1, rooms: 1, users: 1)"),
-        "{said}"
-    );
-    assert_eq!(said_in(&trial, "tea").await, ["kept", "fork", "same seq", "newer"]);
-    for (older, newer) in older.into_iter().zip(newer) {
-        ask(&trial, Call::get(older), 404).await;
-        ask(&trial, Call::get(newer), 200).await;
-    }
-    let shown = ask(&trial, Call::get(reactions), 200).await.json().unwrap().to_string();
-    assert!(shown.contains("newer") && !shown.contains("older"), "{shown}");
+        let successor = Arc::new(site.restore(&fork).await.0);
+        // The successor's data is in the folder of the first cluster.
+        let _first = std::mem::replace(&mut site.cluster, successor);
+        site.schedule(&[]).await;
+        site.say(1, "takes seq 4").await;
+        let removal = Call::delete(format!("{reactions}/older"));
+        for call in older
+            .iter()
+            .map(|path| Call::delete(path.as_str()))
+            .chain([redact(2), redact(4), removal])
+        {
+            ask(&site.cluster, call, 204).await;
+        }
+        site.backed_up(1).await;
 
-    ask(&site.cluster, Call::put("/v1/undo", &json!({"within_ms": 0})), 204).await;
-    ask(&site.cluster, Call::delete("/v1/rooms/tea"), 204).await;
-    site.backed_up(1).await;
-    let (trial, _) = site.restore(&after).await;
-    assert_eq!(said_in(&trial, "tea").await, ["same seq", "newer"]);
+        for (moment, to, texts) in [
+            (&before, "before", &["kept", ""][..]),
+            (&after, "after", &["kept", "", "fork", "same seq", "newer", ""]),
+        ] {
+            site.backup("restore", &["--until", moment, "--room", "tea", "--to", to], 0)
+                .await;
+            assert_eq!(said_in(&site.cluster, to).await, texts);
+        }
+        let (trial, said) = site.restore(&after).await;
+        assert!(
+            said.contains("(files: 1, messages: 2, reactions: 1, rooms: 1, users: 1)"),
+            "{said}"
+        );
+        assert_eq!(said_in(&trial, "tea").await, ["kept", "fork", "same seq", "newer"]);
+        for (older, newer) in older.into_iter().zip(newer) {
+            ask(&trial, Call::get(older), 404).await;
+            ask(&trial, Call::get(newer), 200).await;
+        }
+        let shown = ask(&trial, Call::get(reactions), 200).await.json().unwrap().to_string();
+        assert!(shown.contains("newer") && !shown.contains("older"), "{shown}");
+
+        ask(&site.cluster, Call::put("/v1/undo", &json!({"within_ms": 0})), 204).await;
+        ask(&site.cluster, Call::delete("/v1/rooms/tea"), 204).await;
+        site.backed_up(1).await;
+        let (trial, _) = site.restore(&after).await;
+        assert_eq!(said_in(&trial, "tea").await, ["same seq", "newer"]);
+    }
 }
