@@ -123,6 +123,18 @@ async fn a_held_upgrade_can_be_taken_back_until_it_is_finished() {
 mod long {
     use super::*;
 
+    /// The feed of changes is refused at once below version 4, whereas a write would wait for its version.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_first_request_to_a_ready_cluster_finds_the_newest_version() {
+        let rounds = if quorate_torture::is_long_run() { 100 } else { 3 };
+        for round in 0..rounds {
+            let cluster = Cluster::options().start().await.unwrap();
+            let first = cluster.expect(1 + round % 3, Call::get("/v1/changes"), 200).await;
+            first.unwrap_or_else(|error| panic!("cluster {round}: {error:#}"));
+            assert_eq!(versions(&cluster).await, [CLUSTER_VERSION; 3], "cluster {round}");
+        }
+    }
+
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn a_rolling_upgrade_raises_the_version_at_its_end_and_there_is_no_way_back() {
         let build = Build {
