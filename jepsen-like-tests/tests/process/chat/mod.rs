@@ -4,7 +4,7 @@ pub(crate) mod edits;
 mod feeds;
 mod message_cache;
 mod names;
-mod notifications;
+pub(crate) mod notifications;
 mod search;
 mod sessions;
 mod streaming;

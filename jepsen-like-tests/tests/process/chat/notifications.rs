@@ -3,7 +3,7 @@
 
 mod at_least_once;
 mod browser;
-mod phones;
+pub(crate) mod phones;
 mod services;
 mod stand_ins;
 
@@ -69,7 +69,9 @@ async fn run(cluster: &Cluster, args: &[&str]) -> String {
 }
 
 /// Starts a server on loopback, and returns its origin. A request for which `answer` returns `None` hangs.
-async fn listen(answer: impl Fn(Request<Bytes>) -> Option<Response<String>> + Send + Sync + 'static) -> String {
+pub(crate) async fn listen(
+    answer: impl Fn(Request<Bytes>) -> Option<Response<String>> + Send + Sync + 'static,
+) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (origin, answer) = (format!("http://{}", listener.local_addr().unwrap()), Arc::new(answer));
     let service = service_fn(move |request: Request<Incoming>| {

@@ -1,96 +1,119 @@
 //! Checks that this build opens the data directories and the backup of format 3, which was recorded with accounts on
-//! and the Matrix API enabled.
+//! and the Matrix API enabled. The data of format 4 passes the same checks.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use quorate_torture::chat::messages;
-use quorate_torture::cluster::Cluster;
+use quorate_torture::cluster::{Cluster, Options};
 use quorate_torture::http::{Call, encoded};
 use serde_json::{Value, json};
 use totp_rs::{Builder, Secret};
 
-use super::data::{Question, Recorded, options, restore};
-use super::{FORMAT_3, Unpacked, golden, provided};
+use super::Unpacked;
+use super::data::{Question, Recorded};
 use crate::CLUSTER_VERSION;
 
 const MATRIX: &str = "/_matrix/client/v3";
 
-#[tokio::test]
-async fn golden_data_of_format_3_opens_whole() {
-    opens_whole(&golden()).await;
-}
+mod long {
+    use std::path::Path;
 
-#[tokio::test]
-async fn the_golden_backup_of_format_3_restores() {
-    restores(&golden()).await;
-}
+    use super::super::data::{options, restore};
+    use super::super::{FORMAT_3, golden, provided};
+    use super::*;
 
-#[tokio::test]
-async fn provided_data_of_format_3_opens_whole() {
-    let Some(folder) = provided() else { return };
-    opens_whole(&folder).await;
-}
-
-#[tokio::test]
-async fn the_provided_backup_of_format_3_restores() {
-    let Some(folder) = provided() else { return };
-    restores(&folder).await;
-}
-
-async fn opens_whole(from: &Path) {
-    let unpacked = Unpacked::data(FORMAT_3, from);
-    let opened = Opened::start(&unpacked, &unpacked.join("data")).await;
-    for id in opened.cluster.ids() {
-        for question in opened.recorded.questions() {
-            opened.check(id, question).await;
-        }
-        opened.check_hidden_history_and_keys(id).await;
-        opened.check_sync(id).await;
-        let suspended = opened.ask(id, "pest", Call::get("/v1/me"), 403).await;
-        assert_eq!(suspended["cause"], "suspended", "node {id}");
-        opened.ask(id, "gone", Call::get("/v1/me"), 401).await;
+    #[tokio::test]
+    async fn golden_data_of_format_3_opens_whole() {
+        opens_whole(&golden()).await;
     }
-    opened.check_writes().await;
-}
 
-async fn restores(from: &Path) {
-    let unpacked = Unpacked::data(FORMAT_3, from);
-    let mut opened = Opened::start(&unpacked, &restore(&unpacked).await).await;
-    // A restore ends all sessions and keys. Matrix devices keep their keys when they sign in again.
-    for name in ["ada", "bo", "cy", "kim", "helper", "m-ada", "m-bo", "m-late"] {
-        opened.ask(1, name, Call::get("/v1/me"), 401).await;
-        let token = match name.strip_prefix("m-") {
-            Some(user) => opened.sign_in_device(user).await,
-            None => opened.cluster.sign_in(1, name).await.unwrap(),
-        };
-        opened.tokens.insert(name.to_owned(), token);
+    #[tokio::test]
+    async fn the_golden_backup_of_format_3_restores() {
+        restores(&golden()).await;
     }
-    for id in opened.cluster.ids() {
-        for question in opened.recorded.questions() {
-            opened.check(id, question.after_restore()).await;
-        }
-        opened.check_hidden_history_and_keys(id).await;
+
+    #[tokio::test]
+    async fn provided_data_of_format_3_opens_whole() {
+        let Some(folder) = provided() else { return };
+        opens_whole(&folder).await;
     }
-    opened.check_writes().await;
+
+    #[tokio::test]
+    async fn the_provided_backup_of_format_3_restores() {
+        let Some(folder) = provided() else { return };
+        restores(&folder).await;
+    }
+
+    async fn opens_whole(from: &Path) {
+        let unpacked = Unpacked::data(FORMAT_3, from);
+        let opened = Opened::start(&unpacked, options(&unpacked.join("data")), 0).await;
+        opened.check_reads().await;
+        opened.check_writes().await;
+    }
+
+    async fn restores(from: &Path) {
+        let unpacked = Unpacked::data(FORMAT_3, from);
+        let mut opened = Opened::start(&unpacked, options(&restore(&unpacked, "backup", &[]).await), 0).await;
+        opened.check_restored(&[]).await;
+        opened.check_writes().await;
+    }
 }
 
 /// A cluster on the recorded data.
-struct Opened {
-    cluster: Cluster,
-    recorded: Recorded,
+pub(super) struct Opened {
+    pub(super) cluster: Cluster,
+    pub(super) recorded: Recorded,
+    /// How far the nodes' wall clocks are ahead of the real one.
+    clock_offset_s: i64,
     /// The token of each user and bot. A name that begins with `m-` is a user's Matrix device.
     tokens: BTreeMap<String, String>,
 }
 
 impl Opened {
-    async fn start(unpacked: &Unpacked, data: &Path) -> Self {
+    pub(super) async fn start(unpacked: &Unpacked, options: Options, clock_offset_s: i64) -> Self {
         let recorded = Recorded::read(unpacked);
         Self {
-            cluster: options(data).accounts(true).start().await.unwrap(),
+            cluster: options.accounts(true).start().await.unwrap(),
             tokens: serde_json::from_value(recorded.0["tokens"].clone()).unwrap(),
             recorded,
+            clock_offset_s,
+        }
+    }
+
+    /// Checks that every node gives the recorded responses, and knows the recorded tokens.
+    pub(super) async fn check_reads(&self) {
+        for id in self.cluster.ids() {
+            for question in self.recorded.questions() {
+                self.check(id, question).await;
+            }
+            self.check_hidden_history_and_keys(id).await;
+            self.check_sync(id).await;
+            let suspended = self.ask(id, "pest", Call::get("/v1/me"), 403).await;
+            assert_eq!(suspended["cause"], "suspended", "node {id}");
+            self.ask(id, "gone", Call::get("/v1/me"), 401).await;
+        }
+    }
+
+    /// Signs everybody in again, and checks that every node of a restored cluster gives the recorded responses. The
+    /// paths in `later` show writes that came after the backup, and are left out.
+    pub(super) async fn check_restored(&mut self, later: &[&str]) {
+        // A restore ends all sessions and keys. Matrix devices keep their keys when they sign in again.
+        for name in ["ada", "bo", "cy", "kim", "helper", "m-ada", "m-bo", "m-late"] {
+            self.ask(1, name, Call::get("/v1/me"), 401).await;
+            let token = match name.strip_prefix("m-") {
+                Some(user) => self.sign_in_device(user).await,
+                None => self.cluster.sign_in(1, name).await.unwrap(),
+            };
+            self.tokens.insert(name.to_owned(), token);
+        }
+        for id in self.cluster.ids() {
+            for question in self.recorded.questions() {
+                if !later.iter().any(|path| question.path.starts_with(path)) {
+                    self.check(id, question.after_restore()).await;
+                }
+            }
+            self.check_hidden_history_and_keys(id).await;
         }
     }
 
@@ -102,9 +125,12 @@ impl Opened {
         }
     }
 
-    async fn ask(&self, id: u64, caller: &str, call: Call, status: u16) -> Value {
+    pub(super) async fn ask(&self, id: u64, caller: &str, call: Call, status: u16) -> Value {
         let answer = self.cluster.expect(id, self.by(caller, call), status).await;
-        answer.unwrap().json().unwrap()
+        match answer.unwrap() {
+            empty if empty.body.is_empty() => Value::Null,
+            answer => answer.json().unwrap(),
+        }
     }
 
     async fn check(&self, id: u64, mut question: Question) {
@@ -151,7 +177,7 @@ impl Opened {
     }
 
     /// Runs after all reads, because writes make the responses differ from the recorded ones.
-    async fn check_writes(&self) {
+    pub(super) async fn check_writes(&self) {
         for id in self.cluster.ids() {
             let say = Call::post(messages("lobby"), &json!({ "text": "signed in" }));
             assert_eq!(self.ask(id, "helper", say, 201).await["sender"], "helper");
@@ -174,7 +200,11 @@ impl Opened {
         assert_eq!(refused["cause"], "second_factor");
         // Use the code of the next 30 seconds, because a fresh recording may have used up the current one.
         let app = Builder::new().with_secret(Secret::try_from_base32(self.recorded.text("totp")).unwrap());
-        let soon_s = UNIX_EPOCH.elapsed().unwrap().as_secs() + 30;
+        let soon_s = UNIX_EPOCH
+            .elapsed()
+            .unwrap()
+            .as_secs()
+            .saturating_add_signed(self.clock_offset_s + 30);
         account["code"] = app.build().unwrap().generate(soon_s).to_string().into();
         self.ask(3, "root", Call::post("/v1/sessions", &account), 201).await;
     }

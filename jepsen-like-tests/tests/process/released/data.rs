@@ -23,36 +23,40 @@ use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 const KEEP_JOURNAL: [&str; 2] = ["--journal-age-max-s", "3153600000"];
 
 #[tokio::test]
-async fn golden_data_of_format_1_opens_whole() {
-    opens_whole(FORMAT_1, &golden()).await;
-}
-
-#[tokio::test]
 async fn golden_data_of_format_2_opens_whole() {
     opens_whole(FORMAT_2, &golden()).await;
 }
 
-#[tokio::test]
-async fn the_golden_backup_of_format_2_restores() {
-    restores(FORMAT_2, &golden()).await;
-}
+mod long {
+    use super::*;
 
-#[tokio::test]
-async fn provided_data_of_format_1_opens_whole() {
-    let Some(folder) = provided() else { return };
-    opens_whole(FORMAT_1, &folder).await;
-}
+    #[tokio::test]
+    async fn golden_data_of_format_1_opens_whole() {
+        opens_whole(FORMAT_1, &golden()).await;
+    }
 
-#[tokio::test]
-async fn provided_data_of_format_2_opens_whole() {
-    let Some(folder) = provided() else { return };
-    opens_whole(FORMAT_2, &folder).await;
-}
+    #[tokio::test]
+    async fn the_golden_backup_of_format_2_restores() {
+        restores(FORMAT_2, &golden()).await;
+    }
 
-#[tokio::test]
-async fn the_provided_backup_of_format_2_restores() {
-    let Some(folder) = provided() else { return };
-    restores(FORMAT_2, &folder).await;
+    #[tokio::test]
+    async fn provided_data_of_format_1_opens_whole() {
+        let Some(folder) = provided() else { return };
+        opens_whole(FORMAT_1, &folder).await;
+    }
+
+    #[tokio::test]
+    async fn provided_data_of_format_2_opens_whole() {
+        let Some(folder) = provided() else { return };
+        opens_whole(FORMAT_2, &folder).await;
+    }
+
+    #[tokio::test]
+    async fn the_provided_backup_of_format_2_restores() {
+        let Some(folder) = provided() else { return };
+        restores(FORMAT_2, &folder).await;
+    }
 }
 
 async fn opens_whole(release: Release, from: &Path) {
@@ -91,7 +95,7 @@ async fn opens_whole(release: Release, from: &Path) {
 async fn restores(release: Release, from: &Path) {
     let unpacked = Unpacked::data(release, from);
     let recorded = Recorded::read(&unpacked);
-    let cluster = options(&restore(&unpacked).await).start().await.unwrap();
+    let cluster = options(&restore(&unpacked, "backup", &[]).await).start().await.unwrap();
     for id in cluster.ids() {
         for question in recorded.questions() {
             question.after_restore().check(&cluster, id).await;
@@ -108,11 +112,12 @@ async fn restores(release: Release, from: &Path) {
     cluster.verify().await.unwrap();
 }
 
-/// Restores the recorded backup for one of three nodes. Returns the folder with their data directories.
-pub(super) async fn restore(unpacked: &Unpacked) -> PathBuf {
+/// Restores one of three nodes from the backups in this folder of the archive. Returns the folder with the nodes' data
+/// directories.
+pub(super) async fn restore(unpacked: &Unpacked, place: &str, flags: &[&str]) -> PathBuf {
     let folder = new_cluster_folder(unpacked.join("restored"), 2, 3);
     let mut restore = cli::command(&built_binary().unwrap(), &["backup", "restore"]);
-    restore.arg(unpacked.join("data/backup"));
+    restore.arg(unpacked.join("data").join(place)).args(flags);
     restore.arg("--key-file").arg(unpacked.join("data/backup-key"));
     restore.arg("--data-dir").arg(folder.join("node-2"));
     let restored = cli::run(restore, WAIT_LIMIT).await.unwrap();
@@ -233,7 +238,7 @@ impl Recorded {
 
 /// A `GET` request, and the response that the released build gave.
 pub(super) struct Question {
-    /// The user who makes the request, or `None` for root. In format 3 it is the name of a recorded token.
+    /// The user who makes the request, or `None` for root. From format 3 on, it is the name of a recorded token.
     pub(super) user: Option<String>,
     pub(super) path: String,
     status: u16,
@@ -277,6 +282,13 @@ impl Question {
             "me" => forget(&mut self.body, &["session"]),
             "users/helper/keys" => self.body["keys"] = json!([]),
             "me/devices" => self.body["devices"] = json!([]),
+            "invite-links" => self.body["links"] = json!([]),
+            "me/scheduled" => {
+                for message in self.body["scheduled"].as_array_mut().unwrap() {
+                    forget(message, &["rev"]);
+                    message["failure"] = "restored".into();
+                }
+            }
             "locks/nightly" => (self.status, self.body) = (404, json!({ "code": "not_found" })),
             list @ ("consumers" | "hooks") => {
                 for queue in self.body[list].as_array_mut().unwrap() {

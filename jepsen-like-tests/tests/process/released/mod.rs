@@ -7,14 +7,18 @@
 //!   the variable the tests that need it are skipped; with it, a missing file fails them.
 //!
 //! The data does not expire with the date. Sessions, locks and idempotency keys count the time that the cluster has
-//! run. Only the journal is trimmed by the wall clock, so the tests raise `--journal-age-max-s`.
+//! run. The journal is trimmed by the wall clock, so the tests raise `--journal-age-max-s`. Undo and scheduled messages
+//! also follow the wall clock, so the nodes on data of format 4 get the date of the recording.
 
 mod accounts_and_matrix;
 mod answers;
 mod builds;
+mod commands;
 mod data;
+mod deletions;
 mod regular;
 mod rolling;
+mod undo_and_schedules;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -43,6 +47,10 @@ const FORMAT_3: Release = Release {
     commit: "1623fa55",
     cluster_version: 5,
 };
+const FORMAT_4: Release = Release {
+    commit: "709bae26",
+    cluster_version: 6,
+};
 
 /// Returns the folder of the data archives that are checked into the repository.
 fn golden() -> PathBuf {
@@ -62,13 +70,11 @@ fn provided() -> Option<PathBuf> {
     folder
 }
 
-/// Runs a command of that release, which must succeed, and returns its output. `None` without the released builds.
-pub(crate) async fn run_1623fa55(args: &[&str]) -> Option<String> {
-    let folder = Unpacked::binary(FORMAT_3, &provided()?);
-    let command = cli::command(&folder.join("quorate"), args);
-    let output = cli::run(command, crate::WAIT_LIMIT).await.unwrap();
-    assert_eq!(output.code, Some(0), "{}", output.stderr);
-    Some(output.stdout)
+/// Runs a command of this program, which must succeed, and returns its output.
+async fn printed(binary: &Path, args: &[&str]) -> String {
+    let ran = cli::run(cli::command(binary, args), crate::WAIT_LIMIT).await.unwrap();
+    assert_eq!(ran.code, Some(0), "{args:?}: {ran:?}");
+    ran.stdout
 }
 
 /// A temporary folder with files of a release.

@@ -1,50 +1,118 @@
 //! Nodes of a released build and of this one serve side by side under load, and nothing that was acknowledged is lost.
 
 use std::collections::BTreeSet;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Instant;
 
 use futures::future::join_all;
 use quorate_torture::chat::Chat;
 use quorate_torture::cluster::{Cluster, built_binary};
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
+use serde_json::Value;
 
-use super::builds::wait_for_builds;
+use super::builds::{build_of, wait_for_builds};
+use super::deletions::Deletions;
 use super::regular::Regular;
-use super::{FORMAT_1, FORMAT_2, FORMAT_3, Release, Unpacked, golden, provided};
-use crate::storage::backup::quorate;
+use super::{FORMAT_4, Release, Unpacked, provided};
+use crate::storage::backup::path_str;
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const REGULARS: u64 = 2;
 /// The number of sends that must be acknowledged after each step of a test, such as the upgrade of one node.
 const SENDS: u64 = 20;
+/// The name of the file with the nodes' backup key, next to the program.
+const BACKUP_KEY: &str = "backup-key";
 
-/// Until the last node is upgraded, the release must start on every directory that this build leaves.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_of_format_3_is_upgraded_through_changes_of_leader_and_downgrades() {
+async fn a_cluster_of_format_4_is_upgraded_through_changes_of_leader_and_downgrades() {
     let Some(folder) = provided() else { return };
-    with_released_nodes(FORMAT_3, &folder, async |nodes: &mut Mixed<'_>| {
-        change_leaders(nodes).await;
-        // The released build takes over a directory that was not closed, and then one that was.
-        nodes.hand_over(2).await;
-        nodes.new.remove(&2);
-        nodes.kill_leader(2).await;
-        nodes.replace(1, Build::Old).await;
-        for id in [1, 2, 3] {
-            nodes.replace(id, Build::New).await;
-        }
-        nodes.loaded.cluster.wait_version(CLUSTER_VERSION).await.unwrap();
-    })
-    .await;
+    with_released_nodes(FORMAT_4, &folder, upgrade_with_downgrades).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_held_upgrade_goes_back_to_format_3_and_forward_again() {
-    let Some(folder) = provided() else { return };
-    with_released_nodes(FORMAT_3, &folder, async |nodes: &mut Mixed<'_>| {
+mod long {
+    use std::time::Instant;
+
+    use quorate_torture::http::Call;
+
+    use super::super::{FORMAT_1, FORMAT_2, FORMAT_3, golden, printed};
+    use super::*;
+    use crate::storage::backup::quorate;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_held_upgrade_goes_back_to_format_4_and_forward_again() {
+        let Some(folder) = provided() else { return };
+        with_released_nodes(FORMAT_4, &folder, async |nodes: &mut Mixed<'_>| {
+            let cluster = nodes.loaded.cluster.clone();
+            let place = cluster.folder().join("place");
+            quorate(&cluster, &["backup", "schedule", path_str(&place)], 0).await;
+            held_upgrade(nodes).await;
+            // The release restores the backups to which both builds have written.
+            verify_backups(nodes, &place, &nodes.program.old).await;
+            finish(nodes).await;
+            verify_backups(nodes, &place, &built_binary().unwrap()).await;
+        })
+        .await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_cluster_of_format_3_is_upgraded_through_changes_of_leader_and_downgrades() {
+        let Some(folder) = provided() else { return };
+        with_released_nodes(FORMAT_3, &folder, upgrade_with_downgrades).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_held_upgrade_goes_back_to_format_3_and_forward_again() {
+        let Some(folder) = provided() else { return };
+        with_released_nodes(FORMAT_3, &folder, async |nodes: &mut Mixed<'_>| {
+            held_upgrade(nodes).await;
+            finish(nodes).await;
+        })
+        .await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_cluster_of_format_1_is_upgraded_under_load() {
+        let Some(folder) = provided() else { return };
+        with_released_nodes(FORMAT_1, &folder, upgrade).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_cluster_of_format_2_is_upgraded_under_load() {
+        let Some(folder) = provided() else { return };
+        with_released_nodes(FORMAT_2, &folder, upgrade).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn leadership_passes_both_ways_between_format_1_and_this_build() {
+        let Some(folder) = provided() else { return };
+        with_released_nodes(FORMAT_1, &folder, change_leaders).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn leadership_passes_both_ways_between_format_2_and_this_build() {
+        let Some(folder) = provided() else { return };
+        with_released_nodes(FORMAT_2, &folder, change_leaders).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_node_that_is_killed_while_it_converts_a_log_of_format_1_loses_nothing() {
+        let unpacked = Unpacked::data(FORMAT_1, &golden());
+        let cluster = Cluster::options().data(&unpacked.join("data")).start().await.unwrap();
+        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+        under_load(cluster, async |loaded| {
+            for id in loaded.cluster.ids() {
+                convert_under_kills(&loaded.cluster, id).await;
+                loaded.goes_on().await;
+            }
+        })
+        .await;
+    }
+
+    /// Holds the cluster version, and then upgrades, downgrades and upgrades all nodes.
+    async fn held_upgrade(nodes: &mut Mixed<'_>) {
         let cluster = nodes.loaded.cluster.clone();
         nodes.program.set(Build::New);
         quorate(&cluster, &["upgrade", "hold"], 0).await;
@@ -52,70 +120,98 @@ async fn a_held_upgrade_goes_back_to_format_3_and_forward_again() {
             for id in [1, 2, 3] {
                 nodes.replace(id, build).await;
             }
-            assert_eq!(
-                cluster.membership(1).await.unwrap()["version"],
-                FORMAT_3.cluster_version
-            );
+            nodes.delete_and_undelete().await;
+            let version = &cluster.membership(1).await.unwrap()["version"];
+            assert_eq!(version, nodes.release.cluster_version);
         }
-        quorate(&cluster, &["upgrade", "finish", "--yes"], 0).await;
+    }
+
+    async fn finish(nodes: &mut Mixed<'_>) {
+        let cluster = &nodes.loaded.cluster;
+        quorate(cluster, &["upgrade", "finish", "--yes"], 0).await;
+        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+        nodes.delete_and_undelete().await;
+    }
+
+    /// Waits until the scheduled backups have all writes so far, and lets this program try a restore of them.
+    async fn verify_backups(nodes: &Mixed<'_>, place: &Path, binary: &Path) {
+        let now = jiff::Timestamp::now();
+        let is_complete = async || {
+            let status = nodes
+                .loaded
+                .cluster
+                .expect(1, Call::get("/v1/cluster/backups"), 200)
+                .await;
+            let status = status.unwrap().json().unwrap();
+            match status["schedule"]["restorable_until"].as_str() {
+                Some(until) if until.parse::<jiff::Timestamp>().unwrap() > now => Ok(()),
+                _ => Err(status),
+            }
+        };
+        eventually("the backups are complete", WAIT_LIMIT, is_complete)
+            .await
+            .unwrap();
+        let key = nodes.program.link.with_file_name(BACKUP_KEY);
+        printed(
+            binary,
+            &["backup", "verify", path_str(place), "--key-file", path_str(&key)],
+        )
+        .await;
+    }
+
+    /// Upgrades the nodes one after the other. Before that, one node is upgraded, becomes the leader, and is downgraded to
+    /// the released build again.
+    async fn upgrade(nodes: &mut Mixed<'_>) {
+        let cluster = &nodes.loaded.cluster;
+        let leader = cluster.leader().await.unwrap();
+        let [first, second] = cluster.others(leader).try_into().unwrap();
+        nodes.replace(first, Build::New).await;
+        nodes.hand_over(first).await;
+        nodes.replace(first, Build::Old).await;
+        for id in [first, second, leader] {
+            nodes.replace(id, Build::New).await;
+        }
         cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         nodes.loaded.goes_on().await;
-    })
-    .await;
-}
+    }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_of_format_1_is_upgraded_under_load() {
-    let Some(folder) = provided() else { return };
-    with_released_nodes(FORMAT_1, &folder, upgrade).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_of_format_2_is_upgraded_under_load() {
-    let Some(folder) = provided() else { return };
-    with_released_nodes(FORMAT_2, &folder, upgrade).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leadership_passes_both_ways_between_format_1_and_this_build() {
-    let Some(folder) = provided() else { return };
-    with_released_nodes(FORMAT_1, &folder, change_leaders).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leadership_passes_both_ways_between_format_2_and_this_build() {
-    let Some(folder) = provided() else { return };
-    with_released_nodes(FORMAT_2, &folder, change_leaders).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_is_killed_while_it_converts_a_log_of_format_1_loses_nothing() {
-    let unpacked = Unpacked::data(FORMAT_1, &golden());
-    let cluster = Cluster::options().data(&unpacked.join("data")).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
-    under_load(cluster, async |loaded| {
-        for id in loaded.cluster.ids() {
-            convert_under_kills(&loaded.cluster, id).await;
-            loaded.goes_on().await;
+    /// Kills a node twice while it converts its Raft log to the new format: when the conversion has begun, and when the new
+    /// log has replaced the old one.
+    async fn convert_under_kills(cluster: &Cluster, id: u64) {
+        let log = cluster.node(id).data().join("log");
+        let has = |name: &str| log.join(name).exists();
+        assert!(has("CURRENT") && !has("segments"));
+        cluster.terminate(id, WAIT_LIMIT).await.unwrap();
+        for sign in ["converting", "segments"] {
+            cluster.restart(id).unwrap();
+            let started = Instant::now();
+            // Poll without sleeping, because a conversion takes only milliseconds.
+            while !has(sign) && !has("segments") {
+                assert!(started.elapsed() < WAIT_LIMIT, "node {id} does not convert its log");
+                tokio::task::yield_now().await;
+            }
+            cluster.kill(id).await.unwrap();
         }
-    })
-    .await;
+        cluster.restart(id).unwrap();
+        cluster.wait_ready(&[id]).await.unwrap();
+        assert!(!has("CURRENT") && has("segments"));
+    }
 }
 
-/// Upgrades the nodes one after the other. Before that, one node is upgraded, becomes the leader, and is downgraded to
-/// the released build again.
-async fn upgrade(nodes: &mut Mixed<'_>) {
-    let cluster = &nodes.loaded.cluster;
-    let leader = cluster.leader().await.unwrap();
-    let [first, second] = cluster.others(leader).try_into().unwrap();
-    nodes.replace(first, Build::New).await;
-    nodes.hand_over(first).await;
-    nodes.replace(first, Build::Old).await;
-    for id in [first, second, leader] {
+/// Until the last node is upgraded, the release must start on every directory that this build leaves.
+async fn upgrade_with_downgrades(nodes: &mut Mixed<'_>) {
+    change_leaders(nodes).await;
+    nodes.hand_over(2).await;
+    nodes.delete_and_undelete().await;
+    // The released build takes over a directory that was not closed, and then one that was.
+    nodes.new.remove(&2);
+    nodes.kill_leader(2).await;
+    nodes.replace(1, Build::Old).await;
+    for id in [1, 2, 3] {
         nodes.replace(id, Build::New).await;
     }
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
-    nodes.loaded.goes_on().await;
+    nodes.loaded.cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    nodes.delete_and_undelete().await;
 }
 
 /// Moves leadership between the two builds in both directions, by hand-over and by killing the leader. When the killed
@@ -136,28 +232,6 @@ async fn change_leaders(nodes: &mut Mixed<'_>) {
     nodes.kill_leader(2).await;
 }
 
-/// Kills a node twice while it converts its Raft log to the new format: when the conversion has begun, and when the new
-/// log has replaced the old one.
-async fn convert_under_kills(cluster: &Cluster, id: u64) {
-    let log = cluster.node(id).data().join("log");
-    let has = |name: &str| log.join(name).exists();
-    assert!(has("CURRENT") && !has("segments"));
-    cluster.terminate(id, WAIT_LIMIT).await.unwrap();
-    for sign in ["converting", "segments"] {
-        cluster.restart(id).unwrap();
-        let started = Instant::now();
-        // Poll without sleeping, because a conversion takes only milliseconds.
-        while !has(sign) && !has("segments") {
-            assert!(started.elapsed() < WAIT_LIMIT, "node {id} does not convert its log");
-            tokio::task::yield_now().await;
-        }
-        cluster.kill(id).await.unwrap();
-    }
-    cluster.restart(id).unwrap();
-    cluster.wait_ready(&[id]).await.unwrap();
-    assert!(!has("CURRENT") && has("segments"));
-}
-
 /// Starts three nodes of the release, and runs the steps under load.
 async fn with_released_nodes(release: Release, from: &Path, steps: impl AsyncFnOnce(&mut Mixed<'_>)) {
     let unpacked = Unpacked::binary(release, from);
@@ -166,13 +240,25 @@ async fn with_released_nodes(release: Release, from: &Path, steps: impl AsyncFnO
         old: unpacked.join("quorate"),
     };
     program.set(Build::Old);
-    let cluster = Cluster::options().binary(&program.link).start().await.unwrap();
+    let (mut options, mut old_build) = (Cluster::options().binary(&program.link), Value::Null);
+    // Earlier releases have no scheduled backups, and do not report their build.
+    if release.cluster_version >= FORMAT_4.cluster_version {
+        let key = unpacked.join(BACKUP_KEY);
+        std::fs::write(&key, "7".repeat(64)).unwrap();
+        std::fs::set_permissions(&key, PermissionsExt::from_mode(0o600)).unwrap();
+        options = options.serve_args(&["--backup-key-file", path_str(&key)]);
+        old_build = build_of(&program.old).await;
+    }
+    let cluster = options.start().await.unwrap();
     cluster.wait_version(release.cluster_version).await.unwrap();
     under_load(cluster, async |loaded| {
         let mut nodes = Mixed {
             loaded,
+            release,
             program,
+            old_build,
             new: BTreeSet::new(),
+            deletions: Deletions::default(),
         };
         steps(&mut nodes).await;
     })
@@ -260,9 +346,13 @@ impl Program {
 /// returns only when the clients have made progress again.
 struct Mixed<'a> {
     loaded: &'a Loaded,
+    release: Release,
     program: Program,
+    /// What the released nodes report as their build.
+    old_build: Value,
     /// The nodes that run this build.
     new: BTreeSet<u64>,
+    deletions: Deletions,
 }
 
 impl Mixed<'_> {
@@ -298,12 +388,20 @@ impl Mixed<'_> {
         self.start(id).await;
     }
 
+    /// Undoes the deletions of the previous call, and makes new ones, if the release has undo.
+    async fn delete_and_undelete(&mut self) {
+        if self.release.cluster_version >= FORMAT_4.cluster_version {
+            self.deletions.next_round(&self.loaded.cluster).await;
+        }
+        self.loaded.goes_on().await;
+    }
+
     async fn start(&self, id: u64) {
         let is_new = self.new.contains(&id);
         self.program.set(if is_new { Build::New } else { Build::Old });
         self.loaded.cluster.restart(id).unwrap();
         self.loaded.cluster.wait_ready(&[id]).await.unwrap();
-        wait_for_builds(&self.loaded.cluster, &self.new).await;
+        wait_for_builds(&self.loaded.cluster, &self.new, &self.old_build).await;
         self.loaded.goes_on().await;
     }
 }

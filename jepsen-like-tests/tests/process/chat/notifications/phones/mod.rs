@@ -16,15 +16,15 @@ use super::stand_ins::{Push, StandIn, apple, certificates, google};
 use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 /// A cluster with the apps `ios` and `android`, in which ann and bob are members of the room `tea`.
-struct Setup {
-    cluster: Cluster,
+pub(crate) struct Setup {
+    pub(crate) cluster: Cluster,
     apple: StandIn,
     google: StandIn,
     folder: TempDir,
 }
 
 impl Setup {
-    async fn start(options: Options) -> Self {
+    pub(crate) async fn start(options: Options) -> Self {
         let folder = certificates().await;
         let (apple, google) = (apple::start(folder.path()).await, google::start(folder.path()).await);
         let options = options.env("SSL_CERT_FILE", folder.path().join("ca.crt").to_str().unwrap());
@@ -97,7 +97,7 @@ impl Setup {
         self.call(Call::post("/v1/rooms", &room), 201).await;
     }
 
-    async fn register(&self, device: &str, body: &Value) {
+    pub(crate) async fn register(&self, device: &str, body: &Value) {
         let call = Call::put(format!("/v1/me/devices/{device}/push"), body);
         self.call(call.as_user("ann"), 204).await;
     }
@@ -129,7 +129,7 @@ fn token(device: &str) -> String {
     hex::encode(format!("{device:32}"))
 }
 
-fn phone(app: &str, device: &str) -> Value {
+pub(crate) fn phone(app: &str, device: &str) -> Value {
     json!({ "phone": { "app": app, "token": token(device) } })
 }
 

@@ -14,9 +14,8 @@ use quorate_torture::http::Call;
 use serde_json::{Value, json};
 
 use super::{Setup, collapse_id, notification, phone, received, token};
-use crate::chat::notifications::listen;
 use crate::chat::notifications::stand_ins::{google, now_s};
-use crate::released::run_1623fa55;
+use crate::chat::notifications::{listen, run};
 
 const SECRET: [u8; 24] = [7; 24];
 
@@ -111,11 +110,8 @@ async fn both_services_and_a_signed_url_get_each_kind_of_message() {
     assert_eq!(setup.refused(), [""; 0]);
     assert_eq!(received(&setup.apple, "voip").len(), 1);
 
-    let endpoints = setup.cluster.endpoints();
-    let list = ["notify", "list", "--as", "ann", "--endpoints", endpoints.as_str()];
-    if let Some(listed) = Box::pin(run_1623fa55(&list)).await {
-        assert!(listed.contains("phone:ios:") && listed.contains("pager"), "{listed}");
-    }
+    let listed = run(&setup.cluster, &["notify", "list", "--as", "ann"]).await;
+    assert!(listed.contains("phone:ios:") && listed.contains("pager"), "{listed}");
 }
 
 /// Checks the signature as <https://www.standardwebhooks.com> says, and returns the notification.
