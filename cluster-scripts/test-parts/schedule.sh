@@ -43,7 +43,7 @@ install_packages() {
     local name lane_steps
     cluster-scripts/install-deps --tests || return
     steps_of clients || return 0
-    for name in "${lane_steps[@]}"; do "${command_of[$name]}" --install || return; done
+    for name in "${lane_steps[@]}"; do "${command_of[$name]%% *}" --install || return; done
 }
 
 # build_everything ARGUMENT…: builds all targets, also the examples and benchmarks, so that clippy sees all code.

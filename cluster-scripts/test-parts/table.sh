@@ -17,13 +17,15 @@ add_step() {
     lane_of[$2]=$1 command_of[$2]=$3 inputs_of[$2]=${*:4}
 }
 
-# add_check LANE NAME CHECK INPUT…: adds a script of cluster-scripts/checks, which also depends on itself.
+# add_check LANE NAME 'CHECK [FLAG]' INPUT…: adds a script of cluster-scripts/checks, which also depends on itself.
 add_check() {
-    local own=("cluster-scripts/checks/$3")
-    if [[ -d $repo/cluster-scripts/checks/parts/$3 ]]; then own+=("cluster-scripts/checks/parts/$3/*"); fi
+    local script=${3%% *}
+    local own=("cluster-scripts/checks/$script")
+    if [[ -d $repo/cluster-scripts/checks/parts/$script ]]; then own+=("cluster-scripts/checks/parts/$script/*"); fi
     add_step "$1" "$2" "cluster-scripts/checks/$3" "${@:4}" "${own[@]}"
 }
 
+WEB=(api/{web,sdk/typescript,sdk/react}/'*' 'docs/examples/support/*')
 NODES=(@program cluster-scripts/cluster 'cluster-scripts/cluster-parts/*')
 PYTHON_NODES=("${NODES[@]}" 'cluster-scripts/local-nodes/*')
 
@@ -38,11 +40,10 @@ add_step source 'licence texts' cluster-scripts/deploy/check/licences.py \
     cluster-scripts/deploy/{third-party,check/licences.py} api/web/dist/licences.txt
 add_check source 'compiler wrapper' rocksdb-cxx cluster-scripts/rocksdb-cxx
 add_check source 'steps of these scripts' steps cluster-scripts/test-changed
+add_check source 'TypeScript' 'web --source' "${WEB[@]}"
 
+# The checks that mostly wait come first, so that the compiler beside them has the cores early.
 # The program contains api/web/dist, but only the steps that name api/web open the page.
-add_check clients 'TypeScript client and page' web "${NODES[@]}" api/{web,sdk/typescript,sdk/react}/'*' \
-    docs/{'examples/support/*',guides/calls.md,operations/logins.md,pictures/phone.png} \
-    cluster-scripts/{deploy/turnserver.conf,checks/parts/examples/reader.mjs}
 add_check clients 'generated reference' reference "${PYTHON_NODES[@]}" '*.md'
 add_check clients 'a generated client' generators "${NODES[@]}" cluster-scripts/openapi-check/test_client.py
 add_check clients 'Python client' python-client "${PYTHON_NODES[@]}" 'api/sdk/python/*' 'docs/examples/assistant/*'
@@ -51,7 +52,10 @@ add_check clients 'Matrix clients' matrix-clients "${PYTHON_NODES[@]}" 'api/matr
 add_check clients 'examples' examples "${NODES[@]}" cluster-scripts/demo README.md docs/{'examples/*',guides/bot.md} \
     api/{web,sdk/typescript}/'*'
 add_check clients 'files for operators' deploy "${PYTHON_NODES[@]}" 'cluster-scripts/deploy/*' \
-    docs/{OPERATIONS.md,'operations/*'}
+    docs/{OPERATIONS.md,operations/alarms.md}
+add_check clients 'TypeScript client and page' 'web --tests' "${NODES[@]}" "${WEB[@]}" \
+    docs/{guides/calls.md,operations/logins.md,pictures/phone.png} \
+    cluster-scripts/{deploy/turnserver.conf,checks/parts/examples/reader.mjs}
 
 add_step compiler 'build the tests' build_everything @rust
 add_step compiler 'lints' find_warnings @rust
