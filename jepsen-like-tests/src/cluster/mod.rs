@@ -53,7 +53,7 @@ pub use self::network::names::NameServerState;
 pub use self::options::Options;
 use self::preload::Preloads;
 pub use self::preload::SyncCall;
-pub use self::process::Process;
+pub use self::process::{Hold, Process};
 pub use self::readiness::{LEADER_TIMEOUT, READY_TIMEOUT, wait_ready};
 pub use self::serve::{Serve, initial_member};
 use crate::http::Http;

@@ -20,7 +20,7 @@ use serde_json::Value;
 
 use super::pick::Victim;
 use super::{ActiveFault, Fault};
-use crate::cluster::{Cluster, Options, is_change_in_progress};
+use crate::cluster::{Cluster, Hold, Options, is_change_in_progress};
 use crate::wait::Deadline;
 
 /// The time from a fault until the node has healed. It is below the injector's time-out.
@@ -163,7 +163,7 @@ impl<'a> Round<'a> {
 }
 
 /// Keeps the node's scrubber from reading or flushing the state, if the program has hold points.
-async fn hold_scrubber(cluster: &Cluster, id: u64) -> Result<Option<impl Drop + use<>>> {
+async fn hold_scrubber(cluster: &Cluster, id: u64) -> Result<Option<Hold>> {
     let mut hold = cluster.arm(id, "scrub-checkpoint").await?;
     if let Some(hold) = &mut hold {
         hold.wait_reached().await?;

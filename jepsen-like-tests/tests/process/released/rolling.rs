@@ -33,8 +33,6 @@ async fn a_cluster_of_format_4_is_upgraded_through_changes_of_leader_and_downgra
 }
 
 mod long {
-    use std::time::Instant;
-
     use quorate_torture::http::Call;
 
     use super::super::{FORMAT_1, FORMAT_2, FORMAT_3, golden, printed};
@@ -46,13 +44,13 @@ mod long {
         let Some(folder) = provided() else { return };
         with_released_nodes(FORMAT_4, &folder, async |nodes: &mut Mixed<'_>| {
             let cluster = nodes.loaded.cluster.clone();
-            let place = cluster.folder().join("place");
-            quorate(&cluster, &["backup", "schedule", path_str(&place)], 0).await;
+            let destination = cluster.folder().join("place");
+            quorate(&cluster, &["backup", "schedule", path_str(&destination)], 0).await;
             held_upgrade(nodes).await;
             // The release restores the backups to which both builds have written.
-            verify_backups(nodes, &place, &nodes.program.old).await;
+            verify_backups(nodes, &destination, &nodes.program.old).await;
             finish(nodes).await;
-            verify_backups(nodes, &place, &built_binary().unwrap()).await;
+            verify_backups(nodes, &destination, &built_binary().unwrap()).await;
         })
         .await;
     }
@@ -134,7 +132,7 @@ mod long {
     }
 
     /// Waits until the scheduled backups have all writes so far, and lets this program try a restore of them.
-    async fn verify_backups(nodes: &Mixed<'_>, place: &Path, binary: &Path) {
+    async fn verify_backups(nodes: &Mixed<'_>, destination: &Path, binary: &Path) {
         let now = jiff::Timestamp::now();
         let is_complete = async || {
             let status = nodes
@@ -154,7 +152,7 @@ mod long {
         let key = nodes.program.link.with_file_name(BACKUP_KEY);
         printed(
             binary,
-            &["backup", "verify", path_str(place), "--key-file", path_str(&key)],
+            &["backup", "verify", path_str(destination), "--key-file", path_str(&key)],
         )
         .await;
     }
@@ -182,14 +180,13 @@ mod long {
         let has = |name: &str| log.join(name).exists();
         assert!(has("CURRENT") && !has("segments"));
         cluster.terminate(id, WAIT_LIMIT).await.unwrap();
-        for sign in ["converting", "segments"] {
+        for (point, folder) in [("log-converting", "converting"), ("log-converted", "segments")] {
+            let Some(mut hold) = cluster.arm_or_skip(id, point).await.unwrap() else {
+                break;
+            };
             cluster.restart(id).unwrap();
-            let started = Instant::now();
-            // Poll without sleeping, because a conversion takes only milliseconds.
-            while !has(sign) && !has("segments") {
-                assert!(started.elapsed() < WAIT_LIMIT, "node {id} does not convert its log");
-                tokio::task::yield_now().await;
-            }
+            hold.wait_reached().await.unwrap();
+            assert!(has("CURRENT") && has(folder));
             cluster.kill(id).await.unwrap();
         }
         cluster.restart(id).unwrap();
