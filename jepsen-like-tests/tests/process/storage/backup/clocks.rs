@@ -10,34 +10,6 @@ use sha2::{Digest, Sha256};
 use super::{RUN_TIMEOUT, lock_token, path_str, quorate};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_from_a_node_with_a_wrong_clock_has_the_right_time() {
-    let Some(clock) = SkewedClock::off_by("+40d") else {
-        return println!("SKIPPED backup::clocks: libfaketime is not installed (Debian: faketime)");
-    };
-    let cluster = Cluster::options().tls(false).skewed_clock(3, clock);
-    let cluster = cluster.start().await.unwrap();
-    let destination = cluster.folder().join("backups");
-    let create = [
-        "backup",
-        "create",
-        path_str(&destination),
-        "--endpoints",
-        &cluster.node(3).url(),
-    ];
-    let made = cli::run(cluster.bare_cli(&create), RUN_TIMEOUT).await.unwrap();
-    assert_eq!(made.code, Some(0), "{made:?}");
-    let verified = quorate(
-        &cluster,
-        &["backup", "verify", path_str(&destination), "--output", "json"],
-        0,
-    )
-    .await;
-    let verified: Value = serde_json::from_str(&verified.stdout).unwrap();
-    let taken_at: Timestamp = verified["taken_at"].as_str().unwrap().parse().unwrap();
-    assert_eq!(Timestamp::now().duration_since(taken_at).as_hours(), 0, "{verified}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
     let old = Cluster::options().nodes(1).start().await.unwrap();
     old.create_room(1, "early").await.unwrap();
@@ -81,4 +53,36 @@ async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
     quorate(&old, &create, 0).await;
     assert!(!future.exists());
     quorate(&old, &["backup", "verify", path_str(&destination)], 0).await;
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_backup_from_a_node_with_a_wrong_clock_has_the_right_time() {
+        let Some(clock) = SkewedClock::off_by("+40d") else {
+            return println!("SKIPPED backup::clocks: libfaketime is not installed (Debian: faketime)");
+        };
+        let cluster = Cluster::options().tls(false).skewed_clock(3, clock);
+        let cluster = cluster.start().await.unwrap();
+        let destination = cluster.folder().join("backups");
+        let create = [
+            "backup",
+            "create",
+            path_str(&destination),
+            "--endpoints",
+            &cluster.node(3).url(),
+        ];
+        let made = cli::run(cluster.bare_cli(&create), RUN_TIMEOUT).await.unwrap();
+        assert_eq!(made.code, Some(0), "{made:?}");
+        let verified = quorate(
+            &cluster,
+            &["backup", "verify", path_str(&destination), "--output", "json"],
+            0,
+        )
+        .await;
+        let verified: Value = serde_json::from_str(&verified.stdout).unwrap();
+        let taken_at: Timestamp = verified["taken_at"].as_str().unwrap().parse().unwrap();
+        assert_eq!(Timestamp::now().duration_since(taken_at).as_hours(), 0, "{verified}");
+    }
 }

@@ -43,20 +43,6 @@ async fn an_empty_node_names_the_peer_that_kept_its_old_directory() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_doctor_does_not_call_a_restored_directory_empty() {
-    let cluster = restored_except_node_3().await;
-    for id in [1, 3] {
-        cluster.restart(id).unwrap();
-        let answers = async || cluster.expect(id, Call::get("/v1/cluster"), 200).await;
-        eventually("the node answers", WAIT_LIMIT, answers).await.unwrap();
-    }
-    let said = quorate(&cluster, &["doctor"], 1).await.stdout;
-    assert!(said.contains("node 1 belongs to no cluster yet"), "{said}");
-    assert!(said.contains("another node still has its old directory"), "{said}");
-    assert!(said.contains("so read its log first"), "{said}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_recovered_directory_only_needs_starting() {
     let cluster = one_node().await;
     cluster.kill(1).await.unwrap();
@@ -133,5 +119,23 @@ async fn a_plain_backup_after_an_encrypted_one_gets_a_warning() {
     ] {
         let said = quorate(&cluster, args, 0).await.stderr;
         assert_eq!(said.contains("--key-file is missing"), warns, "{args:?}: {said}");
+    }
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_doctor_does_not_call_a_restored_directory_empty() {
+        let cluster = restored_except_node_3().await;
+        for id in [1, 3] {
+            cluster.restart(id).unwrap();
+            let answers = async || cluster.expect(id, Call::get("/v1/cluster"), 200).await;
+            eventually("the node answers", WAIT_LIMIT, answers).await.unwrap();
+        }
+        let said = quorate(&cluster, &["doctor"], 1).await.stdout;
+        assert!(said.contains("node 1 belongs to no cluster yet"), "{said}");
+        assert!(said.contains("another node still has its old directory"), "{said}");
+        assert!(said.contains("so read its log first"), "{said}");
     }
 }

@@ -164,56 +164,6 @@ async fn a_time_is_restored_with_its_files_although_the_working_node_has_died() 
     assert!(refused.stderr.contains("They have the times from"), "{refused:?}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_operators_mistakes_are_named() {
-    let site = Site::start(Cluster::options().nodes(1)).await;
-    let cluster = &site.cluster;
-    let (inside, dir) = (cluster.node(1).data().join("tmp/backups"), &*site.place);
-    let inside = path_str(&inside);
-    for (args, code, cause) in [
-        (&["schedule", inside][..], 1, "inside a node's data directory"),
-        (&["create", inside], 2, "inside a node's data directory"),
-        (&["schedule", "backups"], 2, "absolute path"),
-        (&["schedule", dir, "--every", "2h", "--keep", "3h"], 2, "at least twice"),
-        (&["list", dir, "--check"], 1, "no backup"),
-        (&["restore", dir, "--data-dir", inside, "--to", "x"], 2, "--room"),
-        (&["unschedule"], 1, "does not back itself up"),
-        (&["create", "/dev/null/backups", "--scheduled", "1d"], 1, "/dev/null"),
-    ] {
-        let said = quorate(cluster, &[&["backup"], args].concat(), code).await.stderr;
-        assert!(said.contains(cause), "{args:?}: {said}");
-    }
-    let is_found = async || match quorate_output(cluster, "doctor").await {
-        said if said.contains("has ever succeeded") => Ok(()),
-        said => Err(said),
-    };
-    eventually("the doctor knows", WAIT_LIMIT, is_found).await.unwrap();
-
-    site.schedule(&["--keep", "90d"]).await;
-    site.schedule(&[]).await;
-    assert!(
-        quorate(cluster, &["backup", "status"], 0)
-            .await
-            .stdout
-            .contains("kept for 90d")
-    );
-    let moved = format!("{dir}-unmounted");
-    std::fs::rename(dir, &moved).unwrap();
-    site.say(1, "waits for the place").await;
-    site.wait_for(1, "it is noticed", |it| fails_at(it, "log", "mount the shared"))
-        .await;
-    assert!(!Path::new(dir).exists(), "the node has written to its own disk");
-    std::fs::rename(&moved, dir).unwrap();
-    site.backed_up(1).await;
-
-    std::fs::write(&site.key, "5b".repeat(32)).unwrap();
-    assert!(site.backup("verify", &[], 2).await.stderr.contains("not the key"));
-    cluster.kill(1).await.unwrap();
-    cluster.restart(1).unwrap();
-    site.wait_for(1, "it is noticed", |it| fails_at(it, "log", "the key has changed"))
-        .await;
-}
-
 async fn quorate_output(cluster: &Cluster, command: &str) -> String {
     cli::run(cluster.cli(&[command]), RUN_TIMEOUT).await.unwrap().stdout
 }
@@ -300,5 +250,55 @@ mod long {
             .unwrap();
         quorate(cluster, &["backup", "unschedule"], 0).await;
         site.backup("verify", &["--require-all-files"], 0).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn an_operators_mistakes_are_named() {
+        let site = Site::start(Cluster::options().nodes(1)).await;
+        let cluster = &site.cluster;
+        let (inside, dir) = (cluster.node(1).data().join("tmp/backups"), &*site.place);
+        let inside = path_str(&inside);
+        for (args, code, cause) in [
+            (&["schedule", inside][..], 1, "inside a node's data directory"),
+            (&["create", inside], 2, "inside a node's data directory"),
+            (&["schedule", "backups"], 2, "absolute path"),
+            (&["schedule", dir, "--every", "2h", "--keep", "3h"], 2, "at least twice"),
+            (&["list", dir, "--check"], 1, "no backup"),
+            (&["restore", dir, "--data-dir", inside, "--to", "x"], 2, "--room"),
+            (&["unschedule"], 1, "does not back itself up"),
+            (&["create", "/dev/null/backups", "--scheduled", "1d"], 1, "/dev/null"),
+        ] {
+            let said = quorate(cluster, &[&["backup"], args].concat(), code).await.stderr;
+            assert!(said.contains(cause), "{args:?}: {said}");
+        }
+        let is_found = async || match quorate_output(cluster, "doctor").await {
+            said if said.contains("has ever succeeded") => Ok(()),
+            said => Err(said),
+        };
+        eventually("the doctor knows", WAIT_LIMIT, is_found).await.unwrap();
+
+        site.schedule(&["--keep", "90d"]).await;
+        site.schedule(&[]).await;
+        assert!(
+            quorate(cluster, &["backup", "status"], 0)
+                .await
+                .stdout
+                .contains("kept for 90d")
+        );
+        let moved = format!("{dir}-unmounted");
+        std::fs::rename(dir, &moved).unwrap();
+        site.say(1, "waits for the place").await;
+        site.wait_for(1, "it is noticed", |it| fails_at(it, "log", "mount the shared"))
+            .await;
+        assert!(!Path::new(dir).exists(), "the node has written to its own disk");
+        std::fs::rename(&moved, dir).unwrap();
+        site.backed_up(1).await;
+
+        std::fs::write(&site.key, "5b".repeat(32)).unwrap();
+        assert!(site.backup("verify", &[], 2).await.stderr.contains("not the key"));
+        cluster.kill(1).await.unwrap();
+        cluster.restart(1).unwrap();
+        site.wait_for(1, "it is noticed", |it| fails_at(it, "log", "the key has changed"))
+            .await;
     }
 }

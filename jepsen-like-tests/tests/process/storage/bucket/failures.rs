@@ -15,31 +15,6 @@ const CREATE: [&str; 5] = ["backup", "create", DESTINATION, "--output", "json"];
 const LIST: [&str; 5] = ["backup", "list", DESTINATION, "--output", "json"];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_archived_backup_stays_and_hides_no_other() {
-    let (cluster, store) = start().await;
-    let mut names = Vec::new();
-    for _ in 0..2 {
-        names.push(backup_name(&store.quorate(&cluster, &CREATE, 0).await.stdout));
-    }
-    // Archive the newest backup, because `create` reads that one too.
-    let archived = names[1].clone();
-    store.handle(move |_, path, _| match path.contains(&archived) {
-        true => Handling::Raw(403, "<Error><Code>InvalidObjectState</Code></Error>"),
-        false => Handling::Serve,
-    });
-    let keep = [&CREATE[..], &["--keep", "1"]].concat();
-    names.push(backup_name(&store.quorate(&cluster, &keep, 1).await.stdout));
-
-    let listed = store.quorate(&cluster, &LIST, 1).await;
-    assert!(listed.stderr.contains("InvalidObjectState"), "{listed:?}");
-    let listed: Value = serde_json::from_str(&listed.stdout).unwrap();
-    let entries = listed["backups"].as_array().unwrap().iter();
-    let states = entries.map(|entry| (entry["backup"].as_str().unwrap(), entry["state"].as_str().unwrap()));
-    let expected = [(names[1].as_str(), "unreadable"), (names[2].as_str(), "whole")];
-    assert_eq!(states.collect::<Vec<_>>(), expected);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_busy_store_is_retried_but_not_for_each_backup() {
     let (cluster, store) = start().await;
     let failures = Mutex::new(vec![
@@ -89,35 +64,6 @@ async fn stray_keys_and_white_space_do_no_harm_and_a_web_page_is_no_listing() {
     assert_eq!(made.code, Some(0), "{made:?}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_folder_marker_is_deleted_with_its_backup() {
-    let (cluster, store) = start().await;
-    let first = backup_name(&store.quorate(&cluster, &CREATE, 0).await.stdout);
-    let folder = store.root.join("backups/chat").join(&first);
-    // A folder marker is the empty object `FOLDER/`. This server does not list such objects, so fake the listing that
-    // follows the deletion of the folder's last file.
-    let marker = format!(
-        "<ListBucketResult><Contents><Key>chat/{first}/</Key><Size>0</Size>\
-         <LastModified>2020-01-01T00:00:00Z</LastModified></Contents></ListBucketResult>"
-    );
-    let marker: &str = marker.leak();
-    let is_deleted = Arc::new(AtomicBool::new(false));
-    let deleted = is_deleted.clone();
-    store.handle(move |method, path, _| {
-        let is_empty = std::fs::read_dir(&folder).into_iter().flatten().next().is_none();
-        if method == "DELETE" && path == format!("/backups/chat/{first}/") {
-            deleted.store(true, Ordering::Relaxed);
-        }
-        match method == "GET" && is_empty {
-            true => Handling::Raw(200, marker),
-            false => Handling::Serve,
-        }
-    });
-    let keep = [&CREATE[..], &["--keep", "1"]].concat();
-    store.quorate(&cluster, &keep, 0).await;
-    assert!(is_deleted.load(Ordering::Relaxed));
-}
-
 /// A node stands in for an S3 server whose certificate comes from a private authority. It rejects the request, but only
 /// after the TLS handshake.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -139,5 +85,63 @@ async fn the_authority_in_aws_ca_bundle_is_trusted() {
             listed.stderr.contains(said) && !listed.stderr.contains("retrying"),
             "{listed:?}"
         );
+    }
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn an_archived_backup_stays_and_hides_no_other() {
+        let (cluster, store) = start().await;
+        let mut names = Vec::new();
+        for _ in 0..2 {
+            names.push(backup_name(&store.quorate(&cluster, &CREATE, 0).await.stdout));
+        }
+        // Archive the newest backup, because `create` reads that one too.
+        let archived = names[1].clone();
+        store.handle(move |_, path, _| match path.contains(&archived) {
+            true => Handling::Raw(403, "<Error><Code>InvalidObjectState</Code></Error>"),
+            false => Handling::Serve,
+        });
+        let keep = [&CREATE[..], &["--keep", "1"]].concat();
+        names.push(backup_name(&store.quorate(&cluster, &keep, 1).await.stdout));
+
+        let listed = store.quorate(&cluster, &LIST, 1).await;
+        assert!(listed.stderr.contains("InvalidObjectState"), "{listed:?}");
+        let listed: Value = serde_json::from_str(&listed.stdout).unwrap();
+        let entries = listed["backups"].as_array().unwrap().iter();
+        let states = entries.map(|entry| (entry["backup"].as_str().unwrap(), entry["state"].as_str().unwrap()));
+        let expected = [(names[1].as_str(), "unreadable"), (names[2].as_str(), "whole")];
+        assert_eq!(states.collect::<Vec<_>>(), expected);
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_folder_marker_is_deleted_with_its_backup() {
+        let (cluster, store) = start().await;
+        let first = backup_name(&store.quorate(&cluster, &CREATE, 0).await.stdout);
+        let folder = store.root.join("backups/chat").join(&first);
+        // A folder marker is the empty object `FOLDER/`. This server does not list such objects, so fake the listing that
+        // follows the deletion of the folder's last file.
+        let marker = format!(
+            "<ListBucketResult><Contents><Key>chat/{first}/</Key><Size>0</Size>\
+             <LastModified>2020-01-01T00:00:00Z</LastModified></Contents></ListBucketResult>"
+        );
+        let marker: &str = marker.leak();
+        let is_deleted = Arc::new(AtomicBool::new(false));
+        let deleted = is_deleted.clone();
+        store.handle(move |method, path, _| {
+            let is_empty = std::fs::read_dir(&folder).into_iter().flatten().next().is_none();
+            if method == "DELETE" && path == format!("/backups/chat/{first}/") {
+                deleted.store(true, Ordering::Relaxed);
+            }
+            match method == "GET" && is_empty {
+                true => Handling::Raw(200, marker),
+                false => Handling::Serve,
+            }
+        });
+        let keep = [&CREATE[..], &["--keep", "1"]].concat();
+        store.quorate(&cluster, &keep, 0).await;
+        assert!(is_deleted.load(Ordering::Relaxed));
     }
 }

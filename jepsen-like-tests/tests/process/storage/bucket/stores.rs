@@ -61,23 +61,6 @@ async fn backups_under_any_prefix_are_found_also_where_the_last_release_put_them
     assert_eq!(are_whole, [false, true, true]);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_upload_that_stalls_is_repeated() {
-    let (cluster, store) = start().await;
-    let has_stalled = AtomicBool::new(false);
-    store.handle(
-        move |_, path, _| match path.contains("/piece-") && !has_stalled.swap(true, Ordering::Relaxed) {
-            true => Handling::Stall,
-            false => Handling::Serve,
-        },
-    );
-    let mut create = store.command(&cluster, &["backup", "create", DESTINATION]);
-    create.env("AWS_TIMEOUT", "2s");
-    let made = cli::run(create, 3 * WAIT_LIMIT).await.unwrap();
-    assert_eq!(made.code, Some(0), "{made:?}");
-    store.quorate(&cluster, &["backup", "verify", DESTINATION], 0).await;
-}
-
 mod long {
     use super::*;
 
@@ -113,5 +96,22 @@ mod long {
                 .quorate(&cluster, &["backup", "verify", DESTINATION, &listed[0].0], 0)
                 .await;
         }
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn an_upload_that_stalls_is_repeated() {
+        let (cluster, store) = start().await;
+        let has_stalled = AtomicBool::new(false);
+        store.handle(
+            move |_, path, _| match path.contains("/piece-") && !has_stalled.swap(true, Ordering::Relaxed) {
+                true => Handling::Stall,
+                false => Handling::Serve,
+            },
+        );
+        let mut create = store.command(&cluster, &["backup", "create", DESTINATION]);
+        create.env("AWS_TIMEOUT", "2s");
+        let made = cli::run(create, 3 * WAIT_LIMIT).await.unwrap();
+        assert_eq!(made.code, Some(0), "{made:?}");
+        store.quorate(&cluster, &["backup", "verify", DESTINATION], 0).await;
     }
 }

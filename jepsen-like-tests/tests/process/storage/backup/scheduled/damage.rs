@@ -8,36 +8,6 @@ fn stored_in(site: &Site, folder: &str) -> Vec<PathBuf> {
     files
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_logs_of_three_damaged_nodes_add_what_the_backups_lack() {
-    let site = Site::start(Cluster::options()).await;
-    let cluster = &site.cluster;
-    site.say(1, "backed up").await;
-    site.schedule(&[]).await;
-    let moved = format!("{}-unmounted", site.place);
-    std::fs::rename(&site.place, &moved).unwrap();
-    site.say(1, "only in the logs").await;
-    let file = File::upload(cluster, 1, "only on the nodes", 1000).await;
-    // Now the states have tables.
-    quorate(cluster, &["node", "snapshot"], 0).await;
-    cluster.kill_together(&cluster.ids()).await.unwrap();
-    std::fs::rename(&moved, &site.place).unwrap();
-    let nodes = [1, 2, 3].map(|id| cluster.node(id));
-    for path in nodes.iter().flat_map(|node| files_below(&node.data().join("state"))) {
-        std::fs::write(path, "damaged").unwrap();
-    }
-
-    let folder = cluster.folder().join("new");
-    let into = folder.join("node-1");
-    let mut recover = vec!["recover", "--into", path_str(&into), "--accept-data-loss"];
-    recover.extend(nodes.iter().map(|node| path_str(node.data())));
-    recover.extend(["--backup", &site.place, "--key-file", &site.key]);
-    let said = quorate(cluster, &recover, 0).await.stdout;
-    let new = site.start_on(&folder).await;
-    assert_eq!(said_in(&new, "tea").await, ["backed up", "only in the logs"], "{said}");
-    file.assert_served(&new).await;
-}
-
 mod long {
     use super::*;
 
@@ -143,5 +113,35 @@ mod long {
         eventually("the node copies it again", 3 * WAIT_LIMIT, async || ends_with(0).await)
             .await
             .unwrap();
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_logs_of_three_damaged_nodes_add_what_the_backups_lack() {
+        let site = Site::start(Cluster::options()).await;
+        let cluster = &site.cluster;
+        site.say(1, "backed up").await;
+        site.schedule(&[]).await;
+        let moved = format!("{}-unmounted", site.place);
+        std::fs::rename(&site.place, &moved).unwrap();
+        site.say(1, "only in the logs").await;
+        let file = File::upload(cluster, 1, "only on the nodes", 1000).await;
+        // Now the states have tables.
+        quorate(cluster, &["node", "snapshot"], 0).await;
+        cluster.kill_together(&cluster.ids()).await.unwrap();
+        std::fs::rename(&moved, &site.place).unwrap();
+        let nodes = [1, 2, 3].map(|id| cluster.node(id));
+        for path in nodes.iter().flat_map(|node| files_below(&node.data().join("state"))) {
+            std::fs::write(path, "damaged").unwrap();
+        }
+
+        let folder = cluster.folder().join("new");
+        let into = folder.join("node-1");
+        let mut recover = vec!["recover", "--into", path_str(&into), "--accept-data-loss"];
+        recover.extend(nodes.iter().map(|node| path_str(node.data())));
+        recover.extend(["--backup", &site.place, "--key-file", &site.key]);
+        let said = quorate(cluster, &recover, 0).await.stdout;
+        let new = site.start_on(&folder).await;
+        assert_eq!(said_in(&new, "tea").await, ["backed up", "only in the logs"], "{said}");
+        file.assert_served(&new).await;
     }
 }
