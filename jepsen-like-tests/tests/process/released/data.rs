@@ -114,10 +114,10 @@ async fn restores(release: Release, from: &Path) {
 
 /// Restores one of three nodes from the backups in this folder of the archive. Returns the folder with the nodes' data
 /// directories.
-pub(super) async fn restore(unpacked: &Unpacked, place: &str, flags: &[&str]) -> PathBuf {
+pub(super) async fn restore(unpacked: &Unpacked, destination: &str, flags: &[&str]) -> PathBuf {
     let folder = new_cluster_folder(unpacked.join("restored"), 2, 3);
     let mut restore = cli::command(&built_binary().unwrap(), &["backup", "restore"]);
-    restore.arg(unpacked.join("data").join(place)).args(flags);
+    restore.arg(unpacked.join("data").join(destination)).args(flags);
     restore.arg("--key-file").arg(unpacked.join("data/backup-key"));
     restore.arg("--data-dir").arg(folder.join("node-2"));
     let restored = cli::run(restore, WAIT_LIMIT).await.unwrap();

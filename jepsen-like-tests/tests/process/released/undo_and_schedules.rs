@@ -97,9 +97,9 @@ async fn opens_whole(from: &Path) {
     opened.cluster.verify().await.unwrap();
 }
 
-async fn restores(from: &Path, place: &str, flags: &[&str], later: &[&str]) {
+async fn restores(from: &Path, destination: &str, flags: &[&str], later: &[&str]) {
     let unpacked = Unpacked::data(FORMAT_4, from);
-    let data = restore(&unpacked, place, flags).await;
+    let data = restore(&unpacked, destination, flags).await;
     let Some(mut opened) = start(&unpacked, &data).await else {
         return;
     };
