@@ -212,38 +212,42 @@ test("the policy form changes only what was edited, and does not lock the admin 
   assert.deepEqual({ ...(await admin.policy()), rev }, { ...before, rev, users, guests });
 });
 
-test("an admin brings a room back, also under another name, and a member's open page shows it again", async (t) => {
-  const { root } = fixture.cluster;
-  const kim = await fixture.newUser(t, "kim");
-  await (await kim.create({ room: "plans", kind: "group", title: "<b>Plans</b>" })).send("Meet at noon");
-  const member = await fixture.open(t, kim, "#/room/plans");
-  const message = member.getByRole("main").getByText("Meet at noon");
-  const remove = async () => {
+test(
+  "an admin brings a room back, also under another name, and a member's open page shows it again",
+  LONG,
+  async (t) => {
+    const { root } = fixture.cluster;
+    const kim = await fixture.newUser(t, "kim");
+    await (await kim.create({ room: "plans", kind: "group", title: "<b>Plans</b>" })).send("Meet at noon");
+    const member = await fixture.open(t, kim, "#/room/plans");
+    const message = member.getByRole("main").getByText("Meet at noon");
+    const remove = async () => {
+      await message.waitFor();
+      await root.delete("/v1/rooms/{room}", { path: { room: "plans" } });
+      await message.waitFor({ state: "detached" });
+    };
+    await remove();
+    const page = await openAsAdmin(t, "una", "deleted");
+    await page.getByRole("main").getByText("<b>Plans</b>").waitFor();
+    await checkAccessibility(page);
+    await press(page, "Bring back plans");
+
+    await remove();
+    await root.post("/v1/rooms", { body: { room: "plans", kind: "group" } });
+    await press(page, "Change the time");
+    await page.getByLabel("Time to undo").selectOption("1 hour");
+    await confirm(page, "Save");
+    await page.getByText("brought back for 1 hour").waitFor();
+    await press(page, "Bring back plans");
+    await page.getByLabel("Another name").fill("old-plans");
+    await confirm(page, "Bring back");
+    await page.getByText("There is nothing to bring back.").waitFor();
+    await member.locator('a[href="#/room/old-plans"]').click();
     await message.waitFor();
-    await root.delete("/v1/rooms/{room}", { path: { room: "plans" } });
-    await message.waitFor({ state: "detached" });
-  };
-  await remove();
-  const page = await openAsAdmin(t, "una", "deleted");
-  await page.getByRole("main").getByText("<b>Plans</b>").waitFor();
-  await checkAccessibility(page);
-  await press(page, "Bring back plans");
+  },
+);
 
-  await remove();
-  await root.post("/v1/rooms", { body: { room: "plans", kind: "group" } });
-  await press(page, "Change the time");
-  await page.getByLabel("Time to undo").selectOption("1 hour");
-  await confirm(page, "Save");
-  await page.getByText("brought back for 1 hour").waitFor();
-  await press(page, "Bring back plans");
-  await page.getByLabel("Another name").fill("old-plans");
-  await confirm(page, "Bring back");
-  await page.getByText("There is nothing to bring back.").waitFor();
-  await member.locator('a[href="#/room/old-plans"]').click();
-  await message.waitFor();
-});
-
-test("the cluster view says what the backups can restore, and warns if they do not work", async (t) => {
+test("the cluster view says what the backups can restore, and warns if they do not work", LONG, async (t) => {
   const { root, directory } = fixture.cluster;
   const page = await openAsAdmin(t, "bea", "cluster");
   const backups = page.getByRole("region", { name: "Backups" });

@@ -86,7 +86,7 @@ test("the page loads from its copy while its proxy fails or hangs, and caches no
   );
 });
 
-test("the licences open from the settings and before signing in, also while the node is down", async (t) => {
+test("the licences open from the settings and before signing in, also while the node is down", LONG, async (t) => {
   const page = await open(t, "lic");
   const expected = await readFile(new URL("licences.txt", DIST), "utf8");
   const readLicences = async () => {

@@ -140,7 +140,7 @@ test("a file that cannot be attached shows why, and no attachment is left for th
   assert.equal(await page.locator(".qr-attached li").count(), 0);
 });
 
-test("a picture reserves its space before loading, is scaled down, and opens at full size", async (t) => {
+test("a picture reserves its space before loading, is scaled down, and opens at full size", LONG, async (t) => {
   const { page, send } = await openOwnRoom(t, "cleo");
   const release = await hold(page, /\/link$/);
   await send("hill.png", await paint(page, 1200, 600));

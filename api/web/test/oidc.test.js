@@ -169,7 +169,7 @@ test(`a sign-in begins at one node${IS_LONG ? ", which is killed," : ""} and end
   assert.deepEqual(page.problems, []);
 });
 
-test("the groups of the login make a guest, and take an admin's role away", async (t) => {
+test("the groups of the login make a guest, and take an admin's role away", LONG, async (t) => {
   await knownAtProvider(t, "gil");
   assert.equal((await cluster.root.get("/v1/users/{user}", { path: { user: "gil" } })).guest, true);
   groups.ada = ["staff"];

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startEndpoint } from "../../sdk/typescript/test/endpoint.js";
-import { eventually } from "../../sdk/typescript/test/until.js";
+import { LONG, eventually } from "../../sdk/typescript/test/until.js";
 import { PHONE, checkAppearance, useFixture } from "./fixture.js";
 
 const fixture = useFixture({ settings: ["--outgoing-allow", "127.0.0.1/32"] });
@@ -116,7 +116,7 @@ test(
   },
 );
 
-test("a push names its file, and a repeated one neither rings nor hides a newer one", async (t) => {
+test("a push names its file, and a repeated one neither rings nor hides a newer one", LONG, async (t) => {
   const ida = await fixture.newUser(t, "ida");
   const origin = fixture.cluster.urls[0];
   const page = await open(t, ida, (await startEndpoint(t)).subscription, { origin });
@@ -136,7 +136,7 @@ test("a push names its file, and a repeated one neither rings nor hides a newer 
   assert.deepEqual(await push("a", { text: "", file: "plan.pdf" }), [["Newer", false]]);
 });
 
-test("a device shows an incoming call once, in the page's language, for as long as it rings", async (t) => {
+test("a device shows an incoming call once, in the page's language, for as long as it rings", LONG, async (t) => {
   const [kim, lee] = [await fixture.newUser(t, "kim"), await fixture.newUser(t, "lee")];
   const room = await lee.direct("kim");
   const endpoint = await startEndpoint(t);
@@ -236,7 +236,7 @@ test("a frozen page closes its feed, so that nodes notify, and catches up afterw
   await page.getByRole("main").getByText("Thaw").waitFor();
 });
 
-test("a session that is ended elsewhere ends the subscription", async (t) => {
+test("a session that is ended elsewhere ends the subscription", LONG, async (t) => {
   const cleo = await fixture.newUser(t, "cleo");
   const page = await open(t, cleo, (await startEndpoint(t)).subscription);
   await subscribe(page, cleo);
@@ -248,7 +248,7 @@ test("a session that is ended elsewhere ends the subscription", async (t) => {
   await eventually(async () => (await scopes()).join() === `${fixture.proxy.url}/`, "only the page's copy stays");
 });
 
-test("on a phone: rules are saved and apply to the open page, and a failure to subscribe is shown", async (t) => {
+test("on a phone: rules are saved and apply to the open page, and a failure to subscribe is shown", LONG, async (t) => {
   const [dora, eve] = [await fixture.newUser(t, "dora"), await fixture.newUser(t, "eve")];
   await dora.join("garden", { create: true });
   const page = await open(t, dora, undefined, { ...PHONE, timezoneId: "Asia/Shanghai" });

@@ -116,7 +116,7 @@ test("a report goes from a member to a moderator to a ban, by keyboard, at 360 p
   await checkAppearance(page, "settings-moderator");
 });
 
-test("an owner gives roles, removes people, changes the room and deletes it", async (t) => {
+test("an owner gives roles, removes people, changes the room and deletes it", LONG, async (t) => {
   const [ann, bob, cy] = await Promise.all(["ann", "bob", "cy", "dee"].map((user) => fixture.newUser(t, user)));
   await fixture.cluster.root.patch("/v1/users/{user}", { path: { user: "cy" }, body: { bot: true } });
   const room = await ann.create({ room: "club", kind: "group", members: ["bob", "cy"] });

@@ -114,7 +114,7 @@ test("filters narrow a search, and an incomplete one says so", async (t) => {
   assert.equal(await main.getByRole("alert").count(), 0);
 });
 
-test("on a phone, in Chinese", async (t) => {
+test("on a phone, in Chinese", LONG, async (t) => {
   const gao = await fixture.newUser(t, "高山");
   await (await gao.join("茶馆", { create: true })).send("今年的龙井到了。");
   await indexed(gao, "龙井");

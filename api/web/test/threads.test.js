@@ -119,7 +119,7 @@ test("a thread opens at its first unread reply, and only the replies in view bec
   assert.equal(await panel.locator(".qr-new").count(), 0);
 });
 
-test("the threads that make the badge come first and are marked, and the list has pages", async (t) => {
+test("the threads that make the badge come first and are marked, and the list has pages", LONG, async (t) => {
   const { ask, answer, post, open, mention, reader } = await newRoom(t, "buried");
   await answer(await ask("followed"), 2);
   await post(1, () => ({ text: "unfollowed" }));
@@ -173,7 +173,7 @@ test("the list and an open thread show what changes on another device", async (t
   await textIn(panel, "Unfollow").waitFor({ state: "detached" });
 });
 
-test("before the first reply, the page offers both to follow and to unfollow", async (t) => {
+test("before the first reply, the page offers both to follow and to unfollow", LONG, async (t) => {
   const { post, answer, open } = await newRoom(t, "fresh");
   await post(1, () => ({ text: "question" }));
   const page = await open("/1");

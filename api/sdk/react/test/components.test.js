@@ -103,7 +103,7 @@ test("a file is attached, sent and deleted", async (t) => {
   await page.getByText("This file was deleted.").waitFor();
 });
 
-test("Markdown is formatted only on request, code is copied, and long texts fold", async (t) => {
+test("Markdown is formatted only on request, code is copied, and long texts fold", LONG, async (t) => {
   const permissions = ["clipboard-read", "clipboard-write"];
   const { page, room } = await openBubble(t, "cid", { ...PHONE, locale: "en-GB", permissions });
   const code = `brew("Longjing", { celsius: 80, minutes: 2 }) && serve("<hot>");`;
@@ -217,7 +217,7 @@ test("a streaming message grows, is stopped by its reader, and is announced once
   await page.getByText("This message was interrupted.").waitFor();
 });
 
-test("a streaming reply is announced at its end, also after a later message", async (t) => {
+test("a streaming reply is announced at its end, also after a later message", LONG, async (t) => {
   const { page, room } = await openBubble(t, "sam");
   const log = page.getByRole("log");
   await room.send("Which tea?");
@@ -232,7 +232,7 @@ test("a streaming reply is announced at its end, also after a later message", as
   await log.getByText("agent-sam: Green tea").waitFor();
 });
 
-test("texts of models and strangers are shown as meant, and only as far as they are in view", async (t) => {
+test("texts of models and strangers are shown as meant, and only as far as they are in view", LONG, async (t) => {
   const { page, room, agent } = await openBubble(t, "kim");
   const last = page.locator(".qr-text").last();
   const text = "**注意：**5~7元，100~200倍<br>见 https://example.org/a。然后 &copy; &copyright; ~~旧~~";
@@ -262,44 +262,48 @@ test("texts of models and strangers are shown as meant, and only as far as they 
   assert.ok((await page.locator(".qr-bubble").textContent()).length < 10_000);
 });
 
-test("in a room with many unread messages, the list follows an own message and its answer, and then lets go", async (t) => {
-  const [agent] = [await app.newUser(t, "agent-lee"), await app.newUser(t, "lee")];
-  const room = await agent.create({ room: "backlog", kind: "group", members: ["lee"] });
-  const body = { messages: Array.from({ length: 200 }, (_, index) => ({ text: `old ${index}` })) };
-  await agent.quorate.post("/v1/rooms/{room}/messages/batch", { path: { room: "backlog" }, body });
-  const page = await app.open(t, "bubble", "lee");
-  await button(page, "Ask us").click();
-  await page.getByText("old 0", { exact: true }).waitFor();
-  // The newest messages arrive only after the question is stored, so the list never shows it as pending.
-  const release = await hold(page, /\/messages\?/);
-  const stored = page.waitForResponse((response) => response.status() === 201);
-  await page.getByRole("textbox").fill("question");
-  await page.keyboard.press("Enter");
-  await stored;
-  release();
-  await page.locator(".is-sent", { hasText: "question" }).waitFor();
-  const box = page.locator(".qr-messages > .qr-scroll-area");
-  const below = () =>
-    box.evaluate(({ scrollHeight, scrollTop, clientHeight }) => scrollHeight - scrollTop - clientHeight);
-  const answer = async (text) => {
-    await room.send(text);
-    await page.locator(".is-sent", { hasText: text }).waitFor();
-  };
-  await answer("first answer");
-  await eventually(async () => (await below()) <= 1, "the list is at its end");
+test(
+  "in a room with many unread messages, the list follows an own message and its answer, and then lets go",
+  LONG,
+  async (t) => {
+    const [agent] = [await app.newUser(t, "agent-lee"), await app.newUser(t, "lee")];
+    const room = await agent.create({ room: "backlog", kind: "group", members: ["lee"] });
+    const body = { messages: Array.from({ length: 200 }, (_, index) => ({ text: `old ${index}` })) };
+    await agent.quorate.post("/v1/rooms/{room}/messages/batch", { path: { room: "backlog" }, body });
+    const page = await app.open(t, "bubble", "lee");
+    await button(page, "Ask us").click();
+    await page.getByText("old 0", { exact: true }).waitFor();
+    // The newest messages arrive only after the question is stored, so the list never shows it as pending.
+    const release = await hold(page, /\/messages\?/);
+    const stored = page.waitForResponse((response) => response.status() === 201);
+    await page.getByRole("textbox").fill("question");
+    await page.keyboard.press("Enter");
+    await stored;
+    release();
+    await page.locator(".is-sent", { hasText: "question" }).waitFor();
+    const box = page.locator(".qr-messages > .qr-scroll-area");
+    const below = () =>
+      box.evaluate(({ scrollHeight, scrollTop, clientHeight }) => scrollHeight - scrollTop - clientHeight);
+    const answer = async (text) => {
+      await room.send(text);
+      await page.locator(".is-sent", { hasText: text }).waitFor();
+    };
+    await answer("first answer");
+    await eventually(async () => (await below()) <= 1, "the list is at its end");
 
-  await box.evaluate(
-    (element) =>
-      new Promise((done) => {
-        element.addEventListener("scrollend", done);
-        element.scrollBy(0, -10);
-      }),
-  );
-  await answer("second answer");
-  assert.ok((await below()) > 10, "a small step upwards holds");
-});
+    await box.evaluate(
+      (element) =>
+        new Promise((done) => {
+          element.addEventListener("scrollend", done);
+          element.scrollBy(0, -10);
+        }),
+    );
+    await answer("second answer");
+    assert.ok((await below()) > 10, "a small step upwards holds");
+  },
+);
 
-test("in an app, a message is quoted, pinned, linked and given any emoji", async (t) => {
+test("in an app, a message is quoted, pinned, linked and given any emoji", LONG, async (t) => {
   const { page, room } = await openBubble(t, "max");
   await room.setRole("max", "moderator");
   await room.send("Opening hours");
@@ -386,7 +390,7 @@ test("the bubble says when it cannot sign in, and tries again", async (t) => {
   await page.getByText("You are in no room yet.").waitFor();
 });
 
-test("the list of blocked people connects the chat by itself", async (t) => {
+test("the list of blocked people connects the chat by itself", LONG, async (t) => {
   const [chat] = [await app.newUser(t, "quin"), await app.newUser(t, "rex")];
   await chat.quorate.put("/v1/me/blocked/{user}", { path: { user: "rex" } });
   const page = await app.open(t, "blocked", "quin");

@@ -7,7 +7,7 @@ import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { Quorate } from "../dist/index.js";
 import { startCluster } from "./cluster.js";
-import { eventually } from "./until.js";
+import { LONG, eventually } from "./until.js";
 
 const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
 const manual = readFileSync(new URL("../../../../docs/operations/logins.md", import.meta.url), "utf8");
@@ -55,8 +55,12 @@ async function signIn(claims, lifeS) {
 
 const clerk = { iss: "https://clerk.example.org", azp: "https://app.example.org", sub: "user_2a", sid: "s" };
 
-test("Clerk: the audience is in azp, and push outlives the token until the sign-out", async () => {
+test("Clerk: the audience is in azp", async () => {
   await assert.rejects(signIn({ ...clerk, azp: "https://other.example" }), /`azp`.*other\.example/);
+  assert.equal((await signIn({ ...clerk, preferred_username: "ada" })).user, "ada");
+});
+
+test("push outlives a login's token until the sign-out", LONG, async () => {
   const { quorate, user } = await signIn({ ...clerk, preferred_username: "ada" }, 10);
   await quorate.put("/v1/me/devices/{device}/push", { path: { device: "phone" }, body: { url: `${server.url}/push` } });
   await cluster.root.post("/v1/rooms", { body: { room: "tea", kind: "group", members: [user] } });
