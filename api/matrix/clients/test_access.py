@@ -9,7 +9,7 @@ import pytest
 from people import APIS, CLIENT, CLIENT_V1, ROOT, SERVER, Room, User, ok, text
 
 from local_nodes import until
-from support import unique
+from support import long, unique
 
 # The statuses in a private room. `200/403` is the status in a Matrix room and that in a native room. The admin is not
 # a member, but may download any file. A row with `*` also holds for /v1, except for the admin, who may do more there.
@@ -146,7 +146,7 @@ def run(operation, api, scene, callers):
         return dict(pool.map(ask, callers))
 
 
-@pytest.mark.parametrize("creator", APIS, ids=lambda api: f"{api} room")
+@pytest.mark.parametrize("creator", [pytest.param("v1", marks=long), "matrix"], ids=lambda api: f"{api} room")
 @pytest.mark.parametrize("api", APIS)
 def test_each_caller_gets_the_status_of_the_table(users, api, creator):
     got, expected, scene = {}, {}, None

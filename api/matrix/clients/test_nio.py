@@ -123,7 +123,7 @@ def cluster():
     cluster.repair()
 
 
-@pytest.fixture(params=[False, True], ids=["plain", "encrypted"])
+@pytest.fixture(params=[pytest.param(False, marks=long), True], ids=["plain", "encrypted"])
 def encrypted(request):
     return request.param
 

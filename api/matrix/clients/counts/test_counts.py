@@ -127,6 +127,7 @@ def test_a_native_receipt_clears_the_mention_of_an_edit(ada, bob, room):
     assert counts(bob, room) == {"main": (0, 0)}
 
 
+@long
 def test_many_private_receipts_clear_only_their_own_threads(ada, bob, room):
     for messages in [{"text": "Tea?"}] * 23, [{"text": "Green", "thread": seq} for seq in range(1, 24)]:
         ok(ada.request("POST", f"{room.v1}/messages/batch", {"messages": messages}))

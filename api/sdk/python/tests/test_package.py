@@ -11,7 +11,7 @@ import pytest
 
 from local_nodes import until
 from pages import blocks
-from support import REPOSITORY, ROOT_TOKEN, URLS
+from support import REPOSITORY, ROOT_TOKEN, URLS, long
 
 PACKAGE, EXAMPLE = Path("api/sdk/python"), Path("docs/examples/assistant")
 README = REPOSITORY / PACKAGE / "README.md"
@@ -68,7 +68,7 @@ def test_the_readme_runs(root, from_wheel):
     assert (from_wheel["cwd"] / "copy.txt").read_text() == "Longjing, 80 degrees"
 
 
-@pytest.mark.parametrize("installation", ["from_git", "from_wheel"])
+@pytest.mark.parametrize("installation", [pytest.param("from_git", marks=long), "from_wheel"])
 def test_the_assistant_answers(bob, installation, request):
     (commands,) = blocks(REPOSITORY / EXAMPLE / "README.md", "sh")
     # Both runs use the same nodes, so each needs its own user.
