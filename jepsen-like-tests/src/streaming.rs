@@ -33,7 +33,6 @@ fn reader_name(number: usize) -> String {
 
 /// Creates the writer, the readers and their room. Returns the position at which the readers begin.
 pub async fn prepare(cluster: &Cluster, readers: usize) -> Result<String> {
-    cluster.wait_version(crate::CLUSTER_VERSION).await?;
     let members: Vec<String> = (0..readers).map(reader_name).chain([WRITER.to_owned()]).collect();
     for user in &members {
         cluster.create_user(1, user).await?;

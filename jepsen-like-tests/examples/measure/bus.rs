@@ -106,7 +106,6 @@ pub(crate) async fn run(Flags { rounds, rate }: Flags) -> Result<()> {
 impl Bench {
     async fn start(rate: u32) -> Result<Self> {
         let cluster = Arc::new(Cluster::options().receiver(true).start().await?);
-        cluster.wait_version(quorate_torture::CLUSTER_VERSION).await?;
         for room in 0..ROOMS {
             cluster.create_room(1, &format!("room-{room}")).await?;
         }

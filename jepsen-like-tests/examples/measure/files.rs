@@ -15,7 +15,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 pub(crate) async fn run() -> Result<()> {
     let options = Cluster::options().serve_args(&["--file-bytes-max", &BYTES.to_string()]);
     let cluster = options.start().await?;
-    cluster.wait_version(quorate_torture::CLUSTER_VERSION).await?;
     let bytes = uploads::bytes("video", BYTES);
     println!(
         "{}\n\n| 1 GiB, at node 1 | time | memory of nodes 1, 2, 3 rises by |\n|---|---|---|",

@@ -198,8 +198,8 @@ impl Cluster {
         self.expect(id, Call::get("/v1/cluster"), 200).await?.json()
     }
 
-    /// Waits until every node reports this cluster version. A new cluster starts at the oldest version and upgrades
-    /// itself shortly afterwards, which is a write to the store like any other.
+    /// Waits until every node reports this cluster version. A new cluster of this build needs no such wait, because
+    /// it is ready only once its version has risen.
     pub async fn wait_version(&self, version: u64) -> Result<()> {
         eventually("the cluster has the version", CHANGE_TIMEOUT, async || {
             for id in self.ids() {

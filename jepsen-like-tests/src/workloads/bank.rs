@@ -80,8 +80,7 @@ impl Workload for Bank {
             .collect();
         let (entry, value) = (Entry::of(KEY, node), Some(json!(balances)));
         client.record(Kind::Invoke, OPEN, Entry { value, ..entry.clone() });
-        // Retry, because a new cluster refuses transactions until it has raised its cluster version, which enables
-        // newer features.
+        // Retry, because a new cluster of version 0.2.0 or earlier refuses transactions for a moment after it is ready.
         retry_until_status(stage, node, Call::post("/v1/txn", &json!({ "then": puts })), 200).await?;
         client.record(Kind::Ok, OPEN, entry);
         Ok(())

@@ -55,8 +55,7 @@ impl Workload for Files {
     }
 
     async fn prepare(&self, stage: &Arc<RunContext>) -> Result<()> {
-        // Retry, because a new cluster refuses uploads until it has raised its cluster version, which enables newer
-        // features.
+        // Retry, because a new cluster of version 0.2.0 or earlier refuses uploads for a moment after it is ready.
         for node in stage.cluster.ids() {
             retry_until_status(stage, node, uploads::upload(b"the first"), 201).await?;
         }

@@ -90,8 +90,7 @@ impl Workload for Consumers {
         for room in ROOMS {
             stage.cluster.create_room(node, room).await?;
         }
-        // Retry, because a new cluster refuses consumer groups until it has raised its cluster version, which enables
-        // newer features.
+        // Retry, because a new cluster of version 0.2.0 or earlier refuses consumer groups for a moment after it is ready.
         retry_until_status(stage, node, member::create_group(), 200).await?;
         let hooks = Hooks::create(stage).await?;
         self.hooks.set(hooks).ok().context("the workload was already prepared")

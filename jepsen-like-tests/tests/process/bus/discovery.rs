@@ -11,7 +11,7 @@ use quorate_torture::http::{Call, Response};
 use quorate_torture::wait::{Deadline, eventually};
 use serde_json::{Value, json};
 
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 const SERVICE: &str = "/v1/services/orders";
 const LIVING_TTL: Duration = Duration::from_secs(2);
@@ -24,7 +24,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dead_instances_expire_in_time_and_live_ones_stay_through_three_failovers() {
     let cluster = Cluster::options().start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let living = cluster.expect(1, heartbeat("living", LIVING_TTL), 200).await.unwrap();
     let failovers = async {
         for round in 0..3 {

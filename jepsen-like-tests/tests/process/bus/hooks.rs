@@ -17,7 +17,7 @@ use quorate_torture::receiver::Receiver;
 use quorate_torture::wait::eventually;
 use serde_json::{Value, json};
 
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 const ROOMS: [&str; 3] = ["tea", "coffee", "water"];
 const HOOK: &str = "/v1/hooks/crm";
@@ -32,7 +32,6 @@ struct ReceiverState {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_next_leader_takes_a_hook_over() {
     let cluster = Cluster::options().receiver(true).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let state = Arc::new(Mutex::new(ReceiverState::default()));
     let shared = state.clone();
     let answer = move |request| {

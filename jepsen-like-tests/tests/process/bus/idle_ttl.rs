@@ -6,7 +6,7 @@ use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
 use serde_json::json;
 
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 const RECORD: &str = "/v1/records/offers/tea";
 const TTL_MS: u64 = 16_000;
@@ -14,7 +14,6 @@ const TTL_MS: u64 = 16_000;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failover_in_an_idle_store_does_not_restart_a_ttl() {
     let cluster = Cluster::options().start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let old = cluster.leader().await.unwrap();
     let put = Call::put(RECORD, &json!({ "value": 1, "ttl_ms": TTL_MS }));
     cluster.expect(old, put, 200).await.unwrap();

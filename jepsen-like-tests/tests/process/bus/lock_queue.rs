@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use tokio::sync::Barrier;
 use tokio::task::JoinSet;
 
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 const LOCK: &str = "/v1/locks/door";
 const WAITERS: usize = 200;
@@ -49,7 +49,6 @@ mod long {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_failover() {
         let cluster = Arc::new(Cluster::options().start().await.unwrap());
-        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         cluster.create_room(1, "served").await.unwrap();
         let leader = cluster.leader().await.unwrap();
         // Waiters at a node that dies are dropped from the queue, so all wait at the followers.

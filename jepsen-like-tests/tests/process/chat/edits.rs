@@ -13,7 +13,7 @@ use quorate_torture::wait::eventually;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 const STREAM: &str = "/v1/rooms/hall/stream";
 /// The writer edits these messages in turn, and occasionally redacts one from `REDACTED_FROM` on.
@@ -130,7 +130,6 @@ mod long {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn a_stream_delivers_each_edit_once_while_the_leader_dies() {
         let cluster = Cluster::options().start().await.unwrap();
-        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         cluster.create_room(1, "hall").await.unwrap();
         for seq in 1..=KEYED {
             let call = Call::post(messages("hall"), &json!({ "text": format!("first {seq}") }));

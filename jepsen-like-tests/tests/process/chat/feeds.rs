@@ -68,13 +68,6 @@ mod long {
             let join = Call::new(reqwest::Method::PUT, format!("/v1/rooms/{room}/members/ann"));
             cluster.expect(1, join.json(&json!({})), 201).await.unwrap();
         }
-        // This write waits until the new cluster has raised its cluster version. Before that, the cluster would refuse the
-        // reads below.
-        let kept = Call::new(reqwest::Method::PUT, "/v1/me/data/theme").as_user("ann");
-        cluster
-            .expect(1, kept.json(&json!({ "value": "dark" })), 204)
-            .await
-            .unwrap();
         let overview = Call::get("/v1/overview").as_user("ann");
         let overview = cluster.expect(2, overview, 200).await.unwrap().json().unwrap();
         assert_eq!(overview["rooms"].as_array().unwrap().len(), ROOMS.len());

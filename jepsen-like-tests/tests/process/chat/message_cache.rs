@@ -11,7 +11,7 @@ use quorate_torture::wait::eventually;
 use reqwest::Method;
 use serde_json::json;
 
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 const MESSAGES: usize = 20;
 
@@ -76,7 +76,6 @@ async fn read(cluster: &Cluster, node: u64, acknowledged: &Acknowledged, stop: &
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_page_shows_every_edit_that_was_acknowledged_before_it() {
     let cluster = Cluster::options().start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let users = Call::post("/v1/users", &json!({"user": "ann"}));
     cluster.expect(1, users, 201).await.unwrap();
     let room = json!({"room": "club", "kind": "group", "members": ["ann"]});

@@ -24,13 +24,12 @@ use serde_json::json;
 use tokio::net::TcpListener;
 
 use self::browser::{Browser, CONTACT};
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 /// Starts a cluster in which ann and bob are members of the room `tea` and get a notification for each of its messages.
 async fn start() -> (Cluster, [Browser; 2]) {
     let args = ["--outgoing-allow", "127.0.0.1", "--push-contact", CONTACT];
     let cluster = Cluster::options().serve_args(&args).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     // Each node may generate a web push key when it is asked for one. All nodes must return the one key that the
     // cluster has stored.
     let key = async |id| {

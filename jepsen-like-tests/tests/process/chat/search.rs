@@ -15,7 +15,7 @@ use rand_chacha::ChaCha8Rng;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::{CLUSTER_VERSION, WAIT_LIMIT, sample_logs};
+use crate::{WAIT_LIMIT, sample_logs};
 
 const WORDS: usize = 200;
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(120);
@@ -194,7 +194,6 @@ mod long {
 
 async fn begin(nodes: u64, args: &[&str]) -> Cluster {
     let cluster = Cluster::options().nodes(nodes).serve_args(args).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     cluster
 }

@@ -55,8 +55,7 @@ impl AuthCluster {
         self.cluster.expect(node, call, status).await.unwrap()
     }
 
-    /// Signs in as ann and returns the token. Retries, because the cluster version may not support sessions yet, and a
-    /// node verifies only one password at a time.
+    /// Signs in as ann and returns the token. Retries, because a node verifies only one password at a time.
     async fn sign_in(&self, node: u64, password: &str) -> String {
         let body = json!({ "user": "ann", "password": password });
         let answer = eventually("ann is signed in", WAIT_LIMIT, async || {

@@ -5,8 +5,8 @@ use quorate_torture::cluster::{Cluster, NewNode};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
 
+use crate::WAIT_LIMIT;
 use crate::storage::backup::quorate;
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const ROOT_TOKEN: &str = "tttttttttttttttttttttttttttttttttttttttt";
 
@@ -29,7 +29,6 @@ async fn a_node_without_accounts_serves_only_after_an_admin_has_turned_them_off(
     let options = Cluster::options().nodes(1).env("QUORATE_ROOT_TOKEN", ROOT_TOKEN);
     let options = options.serve_args(&["--config", config.to_str().unwrap()]);
     let cluster = options.start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     let restart_with = async |settings: &str| {
         cluster.terminate(1, WAIT_LIMIT).await.unwrap();

@@ -6,8 +6,8 @@ use quorate_torture::wait::eventually;
 use reqwest::Method;
 use serde_json::{Value, json};
 
+use crate::WAIT_LIMIT;
 use crate::storage::backup::quorate;
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 async fn add(cluster: &Cluster, via: u64, body: &Value, status: u16) -> Response {
     let call = Call::post("/v1/cluster/nodes", body);
@@ -101,7 +101,6 @@ async fn ids_and_addresses_are_taken_once_and_changes_come_one_at_a_time() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_change_with_a_wrong_address_is_named_and_can_be_cancelled() {
     let cluster = Cluster::options().start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let right = cluster.registration(&NewNode::new(4), None);
     let mut wrong = right.clone();
     wrong["peer_addr"] = cluster.registration(&NewNode::new(5), None)["peer_addr"].clone();

@@ -8,7 +8,7 @@ use quorate_torture::cluster::{Cluster, NewNode};
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
 
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 mod long {
     use super::*;
@@ -16,8 +16,6 @@ mod long {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn emptied_nodes_are_refused_and_new_ones_take_their_places() {
         let cluster = Arc::new(Cluster::options().start().await.unwrap());
-        // Cluster version 1 cannot replace a node in a single change.
-        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
         let load = Load::on_all_nodes(&chat, 3, 1);
         chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();

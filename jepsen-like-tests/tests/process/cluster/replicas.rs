@@ -14,9 +14,9 @@ use tokio::net::TcpStream;
 use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::Message;
 
+use crate::WAIT_LIMIT;
 use crate::replication::snapshots::{LOG_ARGS, LOG_BYTES_MAX, purge};
 use crate::storage::backup::quorate;
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 async fn say(cluster: &Cluster, node: u64, text: &str) {
     let send = Call::post(messages("hall"), &json!({ "text": text }));
@@ -151,7 +151,6 @@ mod long {
     async fn a_paused_and_a_distant_replica_hold_nothing_up() {
         let cluster = Cluster::options().breakable_links().serve_args(&LOG_ARGS);
         let cluster = cluster.start().await.unwrap();
-        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         cluster.create_room(1, "hall").await.unwrap();
         for id in [4, 5] {
             cluster.add_replica(id).await.unwrap();

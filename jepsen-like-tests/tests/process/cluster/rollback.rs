@@ -9,8 +9,8 @@ use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
 use serde_json::json;
 
+use crate::WAIT_LIMIT;
 use crate::replication::snapshots::{LOG_ARGS, LOG_BYTES_MAX, purge};
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 const SENT: usize = 20;
 
@@ -30,7 +30,6 @@ impl Scenario {
     /// Sets up the scenario. Only the leader is running afterwards.
     async fn new() -> Self {
         let cluster = Cluster::options().serve_args(&LOG_ARGS).start().await.unwrap();
-        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         cluster.create_room(1, "hall").await.unwrap();
         for id in cluster.ids() {
             cluster.expect(id, Call::get("/v1/rooms/hall"), 200).await.unwrap();
@@ -195,7 +194,6 @@ async fn a_node_with_writes_that_the_cluster_lost_stops_and_keeps_them() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_clone_does_not_take_the_place_of_a_node_that_answers() {
     let cluster = Cluster::options().start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     let leader = cluster.leader().await.unwrap();
     let original = cluster.others(leader)[0];
@@ -240,7 +238,6 @@ async fn a_clone_does_not_take_the_place_of_a_node_that_answers() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_empty_node_under_a_removed_id_exits_with_the_reason() {
     let cluster = Cluster::options().start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let node = cluster.node(3);
     cluster.remove(3).await.unwrap();
     std::fs::remove_dir_all(node.data()).unwrap();

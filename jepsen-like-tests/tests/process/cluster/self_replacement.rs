@@ -4,8 +4,8 @@ use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
 
+use crate::WAIT_LIMIT;
 use crate::storage::backup::{path_str, quorate};
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 /// Waits until exactly these nodes are members, and all of them are voters and up to date, and node 2 is ready.
 async fn expect_voters(cluster: &Cluster, expected: [u64; 3]) {
@@ -43,7 +43,6 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
         .start()
         .await
         .unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     expect_voters(&cluster, [1, 2, 3]).await;
 
@@ -105,7 +104,6 @@ mod long {
     async fn a_node_with_a_new_id_returns_to_its_original_id_when_the_cluster_is_restored() {
         let options = Cluster::options().serve_args(&["--replace-if-empty"]);
         let cluster = options.start().await.unwrap();
-        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         cluster.create_room(1, "hall").await.unwrap();
         let destination = cluster.folder().join("backups");
         quorate(&cluster, &["backup", "create", path_str(&destination)], 0).await;

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::net::TcpListener;
 
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 /// Longer than the 30 s for which a command retries by default.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(40);
@@ -98,7 +98,6 @@ async fn status_finds_the_leader_although_the_first_node_is_cut_off() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_message_is_edited_shown_and_redacted() {
     let cluster = Cluster::options().start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     cluster.create_user(1, "ann").await.unwrap();
     let done = async |args: &[&str]| {
@@ -262,7 +261,6 @@ fn seq_of(line: &str) -> u64 {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn history_and_tail_count_only_the_messages_that_a_member_may_read() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let done = async |line: &str| {
         let output = quorate(&cluster, &line.split(' ').collect::<Vec<_>>()).await;
         assert_eq!(output.code, Some(0), "{line}: {output:?}");

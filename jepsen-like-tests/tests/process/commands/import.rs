@@ -138,7 +138,6 @@ async fn a_log_that_grows_is_imported_again_and_another_of_its_name_is_refused()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_of_lines_bring_back_nothing_that_was_deleted() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
-    cluster.wait_version(crate::CLUSTER_VERSION).await.unwrap();
     let ask = async |call: Call, status| cluster.expect(1, call, status).await.unwrap();
     let path = cluster.folder().join("2020-01-01.log");
     let import = async |format: &str, lines: &str, flags: &[&str]| {

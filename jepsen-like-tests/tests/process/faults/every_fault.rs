@@ -13,7 +13,7 @@ use rand::SeedableRng;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 /// The maximum duration of a fault when faults run one after the other.
 const LASTS_MAX: Duration = Duration::from_millis(1500);
@@ -156,7 +156,6 @@ async fn overlapping(cluster: Arc<Cluster>) {
 }
 
 async fn begin(cluster: &Arc<Cluster>) -> (Arc<Chat>, Load) {
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let chat = Chat::begin(cluster.clone(), &["hall", "side"]).await.unwrap();
     let load = Load::on_all_nodes(&chat, 4, 1);
     chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();

@@ -47,9 +47,6 @@ async fn each_mistake_gets_its_code_and_changes_nothing() {
     }
     let leader = cluster.leader().await.unwrap();
     let follower = cluster.others(leader)[0];
-    // A new cluster raises its cluster version by itself, and that changes the store. So wait for it before recording
-    // the state.
-    cluster.wait_version(crate::CLUSTER_VERSION).await.unwrap();
     let before = store(&cluster, leader).await;
 
     for (

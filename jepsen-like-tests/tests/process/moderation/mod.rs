@@ -11,15 +11,12 @@ use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use serde_json::{Value, json};
 
-use crate::CLUSTER_VERSION;
-
 /// The time limit for a command, which may wait for an erasure and an election.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Starts a cluster with accounts on, the public room `hall` and the user ann.
 async fn start() -> Cluster {
     let cluster = Cluster::options().accounts(true).receiver(true).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     add_user(&cluster, "ann").await;
     cluster

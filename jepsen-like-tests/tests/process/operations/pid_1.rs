@@ -8,8 +8,8 @@ use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
+use crate::WAIT_LIMIT;
 use crate::storage::backup::path_str;
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn commands_end_at_sigterm_as_process_one() {
@@ -24,7 +24,6 @@ async fn commands_end_at_sigterm_as_process_one() {
         return eprintln!("SKIPPED commands_end_at_sigterm_as_process_one: unshare cannot make a PID namespace");
     }
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     crate::storage::backup::quorate(&cluster, &["send", "hall", "hello"], 0).await;
     let (plain, endpoints, destination) = (cluster.cli(&[]), cluster.endpoints(), cluster.folder().join("backups"));

@@ -11,7 +11,7 @@ use quorate_torture::wait::eventually;
 use serde_json::{Value, json};
 
 use super::{listen, run};
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 const KILLS: u64 = 5;
 const PER_LEADER: u64 = 100;
@@ -48,7 +48,6 @@ mod long {
         .await;
         let args = ["--outgoing-allow", "127.0.0.1"];
         let cluster = Cluster::options().serve_args(&args).start().await.unwrap();
-        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         run(&cluster, &["room", "create", "tea"]).await;
         run(&cluster, &["user", "create", "ann"]).await;
         run(&cluster, &["room", "join", "tea", "--as", "ann"]).await;

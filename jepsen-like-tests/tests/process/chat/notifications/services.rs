@@ -10,13 +10,12 @@ use serde_json::json;
 
 use super::browser::Browser;
 use super::{listen, run};
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 /// Starts one node on which ann is a member of the room `tea`.
 async fn start(args: &[&str]) -> Cluster {
     let args = [args, &["--outgoing-allow", "127.0.0.1"]].concat();
     let cluster = Cluster::options().nodes(1).serve_args(&args).start().await.unwrap();
-    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     run(&cluster, &["room", "create", "tea"]).await;
     run(&cluster, &["user", "create", "ann"]).await;
     run(&cluster, &["room", "join", "tea", "--as", "ann"]).await;

@@ -13,8 +13,6 @@ use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, encoded};
 use serde_json::Value;
 
-use crate::CLUSTER_VERSION;
-
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A node, and the folder of an export.
@@ -28,7 +26,6 @@ impl Site {
     async fn start(system: &'static str, serve_args: &[&str]) -> Self {
         let options = Cluster::options().nodes(1).accounts(true).serve_args(serve_args);
         let cluster = options.start().await.unwrap();
-        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         let export = cluster.folder().join("export");
         Self {
             cluster,

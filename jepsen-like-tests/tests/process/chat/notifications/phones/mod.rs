@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use super::run;
 use super::stand_ins::keys::KEY_ID;
 use super::stand_ins::{Push, StandIn, apple, certificates, google};
-use crate::{CLUSTER_VERSION, WAIT_LIMIT};
+use crate::WAIT_LIMIT;
 
 /// A cluster with the apps `ios` and `android`, in which ann and bob are members of the room `tea`.
 pub(crate) struct Setup {
@@ -33,7 +33,6 @@ impl Setup {
             .start()
             .await
             .unwrap();
-        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
         let (key, account) = (apple.state().key.pem(), google::service_account(&google));
         let this = Self {
             cluster,
