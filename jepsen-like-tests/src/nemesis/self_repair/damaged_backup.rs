@@ -65,10 +65,16 @@ impl Fault for DamagedBackup {
                 "`backup verify` does not name the damaged source: {refusal}"
             );
             round.wait_healed().await?;
-            Ok(match round.log_of(id).contains("a backup has failed its check") {
-                true => Moment::Hit,
-                false => Moment::Missed("a scrub or a compaction came before the backup"),
-            })
+            // The node may restart for its repair before it has logged the failed check.
+            let log = round.log_of(id);
+            let signs = ["a backup has failed its check", "its state is damaged"];
+            let found_at = signs.into_iter().filter_map(|sign| log.find(sign)).min();
+            Ok(
+                match found_at.is_some_and(|at| log[..at].contains("started a backup")) {
+                    true => Moment::Hit,
+                    false => Moment::Missed("a scrub or a compaction came before the backup"),
+                },
+            )
         };
         let healed = healed.await;
         round.finish_unless_missed("a damaged table before a backup", healed)

@@ -85,6 +85,11 @@ impl Fault for Rebuild {
                 }
             }
             cluster.network().heal();
+            // A node that is few entries behind is ready before it has installed the snapshot.
+            let deadline = round.deadline("the snapshot is installed");
+            while !has_room(cluster, id, &room).await {
+                deadline.wait_or_fail("the node lacks what it has missed").await?;
+            }
             round.wait_healed().await?;
             let log = round.log_of(id);
             let transfers = log.matches(r#""resumed_at":0,"#).count();
@@ -126,8 +131,7 @@ async fn begin_transfer_and_cut(round: &Round<'_>, missed_room: &str) -> Result<
             hold.advance().await?;
             continue;
         }
-        let read = Call::get(format!("/v1/rooms/{missed_room}?level=local")).timeout(READ_TIMEOUT);
-        if cluster.expect(id, read, 200).await.is_ok() {
+        if has_room(cluster, id, missed_room).await {
             return Ok(None);
         }
         // Other traffic can use up the bytes before the snapshot begins.
@@ -142,6 +146,11 @@ async fn begin_transfer_and_cut(round: &Round<'_>, missed_room: &str) -> Result<
         cluster.network().cut_one_way(other, id);
     }
     Ok(largest_table(&received))
+}
+
+async fn has_room(cluster: &Cluster, id: u64, room: &str) -> bool {
+    let read = Call::get(format!("/v1/rooms/{room}?level=local")).timeout(READ_TIMEOUT);
+    cluster.expect(id, read, 200).await.is_ok()
 }
 
 /// Fails when writes stop. The workloads cannot show that, because all their clients may wait at the node that is cut off.
