@@ -87,7 +87,7 @@ impl<S: StateStore> NodeCore<S> {
             return Err(format!("it has applied {applied} of {committed} committed entries"));
         }
         self.reports.behind(now.log_id).map_or(Ok(()), Err)?;
-        self.check_first_version()?;
+        self.first_version.check()?;
         self.check_may_serve()?;
         self.is_rejoining.store(false, std::sync::atomic::Ordering::Relaxed);
         Ok(())

@@ -180,6 +180,17 @@ async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, polled: Vec<u64>, to: u32)
     }
 }
 
+/// Makes a node of a new cluster ready although the version has not risen, if it cannot rise soon.
+pub(crate) async fn limit_wait_for_version<S: StateStore>(core: Arc<NodeCore<S>>) {
+    let has_leader = || core.live_leader().is_some();
+    let may_rise = || async {
+        let builds = builds(&core.poll_members().await);
+        let version = core.applied.borrow().version;
+        builds.values().flatten().all(|build| build.max > version) && !core.is_upgrade_held()
+    };
+    core.first_version.limit_wait(has_leader, may_rise).await;
+}
+
 impl<S: StateStore> NodeCore<S> {
     /// Returns whether an operator keeps the cluster below this build's version. An unreadable state counts as that.
     pub(crate) fn is_upgrade_held(&self) -> bool {

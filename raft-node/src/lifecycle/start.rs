@@ -196,6 +196,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     .with_users_of(state.clone())
     .with_pauses_of(state.clone())
     .with_apply_times(apply_times);
+    let first_version = FirstVersion::new(tail, versions.max, applied.clone());
     let core = Arc::new_cyclic(|core: &Weak<NodeCore<S>>| {
         let round_trips = RoundTrips::new(config);
         let within = round_timeout(round_trips.expected());
@@ -250,7 +251,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             snapshots: snapshots.clone(),
             erasure: ErasureProgress::default(),
             versions,
-            first_version: FirstVersion::new(tail),
+            first_version,
             incoming_dir: snapshot_dir,
             tls: config.tls.clone(),
             stopping: CancellationToken::new(),
