@@ -129,6 +129,16 @@ pub(crate) async fn with_timeout<T>(what: impl Future<Output = T>) -> T {
         .expect("the future completes within 20 s")
 }
 
+/// Polls until the condition holds, with the time-out of [`with_timeout`].
+pub(crate) async fn until(mut holds: impl AsyncFnMut() -> bool) {
+    with_timeout(async {
+        while !holds().await {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    })
+    .await;
+}
+
 pub(crate) fn request(method: &str, path: &str, headers: &[(&str, &str)], body: impl Into<Body>) -> Request<Body> {
     let mut request = Request::builder().method(method).uri(path);
     for (name, value) in headers {

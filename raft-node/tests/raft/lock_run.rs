@@ -5,11 +5,13 @@ use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tempfile::TempDir;
+
+use crate::cluster::until;
 
 /// How the mock server responds to a renewal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -162,21 +164,17 @@ fn run(store: &Store, script: &str) -> Output {
     running.wait_with_output().unwrap()
 }
 
-/// Polls until the closure returns `Some`, and returns the value. Panics after 20 seconds.
-fn eventually<T>(mut poll: impl FnMut() -> Option<T>) -> T {
-    let until = Instant::now() + Duration::from_secs(20);
-    loop {
-        if let Some(found) = poll() {
-            return found;
-        }
-        assert!(Instant::now() < until, "timed out waiting for the condition");
-        std::thread::sleep(Duration::from_millis(5));
-    }
+/// Calls [`until`] from a test that has no runtime.
+fn block_until<T>(what: &str, poll: impl FnMut() -> Option<T>) -> T {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
+    runtime.unwrap().block_on(until(what, poll))
 }
 
 /// Waits until the file contains a process id, and returns the id.
 fn process_of(file: PathBuf) -> i32 {
-    eventually(|| std::fs::read_to_string(&file).ok()?.trim().parse().ok())
+    block_until("the file has a process id", || {
+        std::fs::read_to_string(&file).ok()?.trim().parse().ok()
+    })
 }
 
 /// Returns whether the process is running. A zombie counts as dead.
@@ -281,7 +279,9 @@ fn a_lock_whose_renewal_fails_after_the_wait_is_given_back() {
     let dir = TempDir::new().unwrap();
     let running = start_for("10s", &[&store.url], dir.path(), "echo here");
     let renews = "POST /v1/locks/deploy/renew".to_owned();
-    eventually(|| store.requests().contains(&renews).then_some(()));
+    block_until("the lock is renewed", || {
+        store.requests().contains(&renews).then_some(())
+    });
     kill(Pid::from_raw(running.id() as i32), Signal::SIGTERM).unwrap();
     let ended = running.wait_with_output().unwrap();
     assert_eq!(ended.status.code(), Some(128 + 15), "{ended:?}");
@@ -369,7 +369,9 @@ fn the_command_dies_with_a_run_that_is_killed() {
     let processes = ["command", "child"].map(|name| process_of(dir.path().join(name)));
     running.kill().unwrap();
     running.wait().unwrap();
-    eventually(|| (!processes.into_iter().any(is_alive)).then_some(()));
+    block_until("the processes are dead", || {
+        (!processes.into_iter().any(is_alive)).then_some(())
+    });
 }
 
 #[test]
@@ -381,7 +383,9 @@ fn the_command_dies_in_time_when_the_run_is_stopped() {
     let stopped = SystemTime::now();
     let process = Pid::from_raw(running.id() as i32);
     kill(process, Signal::SIGSTOP).unwrap();
-    eventually(|| (!processes.into_iter().any(is_alive)).then_some(()));
+    block_until("the processes are dead", || {
+        (!processes.into_iter().any(is_alive)).then_some(())
+    });
     // A renewal of the lock may have succeeded just before SIGSTOP, so the command may live for one full ttl after it.
     assert!(last_alive(dir.path()) < stopped + Duration::from_secs(1));
     kill(process, Signal::SIGCONT).unwrap();

@@ -11,7 +11,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
-use crate::harness::{Node, Reply, ask, with_timeout};
+use crate::harness::{Node, Reply, ask, until, with_timeout};
 
 /// Takes all mails but those to `nobody@`. It refuses the first mail to `slow@` for the moment.
 async fn serve(listener: TcpListener, mails: mpsc::UnboundedSender<String>) -> std::io::Result<()> {
@@ -82,12 +82,7 @@ impl World {
     async fn next(&mut self, to: &str) -> String {
         self.node.replica.notifies.store(true, Ordering::Relaxed);
         let mail = with_timeout(self.mails.recv()).await.unwrap();
-        with_timeout(async {
-            while self.unsent().await != 0 {
-                tokio::task::yield_now().await;
-            }
-        })
-        .await;
+        until(async || self.unsent().await == 0).await;
         self.node.replica.notifies.store(false, Ordering::Relaxed);
         assert!(mail.contains(&format!("To: {to}\n")), "{mail}");
         mail

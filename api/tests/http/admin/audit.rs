@@ -9,7 +9,7 @@ use quorate_state_machine::{Command, Epoch, KeepAudit, NoteAudit, Position, Revi
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 
-use crate::harness::{Node, Reply, with_timeout};
+use crate::harness::{Node, Reply, until, with_timeout};
 use crate::memory::MemoryReplica;
 use crate::server::sockets::{TestServer, read_to_end};
 use crate::streams::room_stream::Stream;
@@ -209,12 +209,7 @@ async fn an_admin_who_reads_and_signs_out_is_named() {
     let bob = admin_and_den(&node, "bob", &[]).await;
     node.replica.fail_next_write(ReplicaError::NoLeader);
     by(&node, &bob, "GET", "/v1/rooms/den", Value::Null).await.expect(200);
-    with_timeout(async {
-        while node.replica.faults_left() > 0 {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
+    until(async || node.replica.faults_left() == 0).await;
     by(&node, &bob, "DELETE", "/v1/sessions/current", Value::Null)
         .await
         .expect(204);
@@ -238,12 +233,7 @@ async fn shutdown_flushes_pending_audit_notes() {
         socket.write_all(head.as_bytes()).await.unwrap();
         let answer = read_to_end(&mut socket).await;
         assert!(answer.starts_with("HTTP/1.1 401 "), "{answer}");
-        with_timeout(async {
-            while record_count() == 0 {
-                tokio::task::yield_now().await;
-            }
-        })
-        .await;
+        until(async || record_count() != 0).await;
     }
     node.stop.cancel();
     with_timeout(node.task).await.unwrap().unwrap();

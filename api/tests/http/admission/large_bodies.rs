@@ -5,7 +5,7 @@ use quorate_api::{Accounts, ApiConfig, Limits};
 use serde_json::json;
 use tower::ServiceExt;
 
-use crate::harness::{Node, request, with_timeout};
+use crate::harness::{Node, request, until};
 
 const MESSAGES: &str = "/v1/rooms/hall/messages";
 const ANN: [(&str, &str); 1] = [("x-quorate-user", "ann")];
@@ -51,7 +51,7 @@ async fn one_caller_gets_a_quarter_of_the_budget_of_bodies() {
     let (first, others, ()) = tokio::join!(
         node.send("POST", MESSAGES, &ANN, long_message()),
         async {
-            until(|| writes() == before + 1).await;
+            until(async || writes() == before + 1).await;
             let refused = node.send("POST", MESSAGES, &ANN, long_message()).await;
             let detail = refused.problem(429, "overloaded")["detail"].to_string();
             assert!(detail.contains("this caller"), "{detail}");
@@ -59,21 +59,12 @@ async fn one_caller_gets_a_quarter_of_the_budget_of_bodies() {
             tokio::join!(small, node.send("POST", MESSAGES, &BOB, long_message()))
         },
         async {
-            until(|| writes() == before + 3).await;
+            until(async || writes() == before + 3).await;
             node.replica.hold_outcomes(false);
         }
     );
     assert_eq!([first, others.0, others.1].map(|reply| reply.status), [201; 3]);
     node.send("POST", MESSAGES, &ANN, long_message()).await.expect(201);
-}
-
-async fn until(holds: impl Fn() -> bool) {
-    with_timeout(async {
-        while !holds() {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
 }
 
 #[tokio::test]

@@ -11,7 +11,7 @@ use quorate_api::{ApiConfig, Limits};
 use serde_json::json;
 use tower::ServiceExt;
 
-use crate::harness::{Node, Reply, request, with_timeout};
+use crate::harness::{Node, Reply, request, until, with_timeout};
 
 const MESSAGES: &str = "/v1/rooms/hall/messages";
 const JSON: [(&str, &str); 1] = [("content-type", "application/json")];
@@ -37,27 +37,13 @@ fn body_by_hand() -> (mpsc::Sender<Result<Bytes, std::io::Error>>, Body) {
     (pieces, Body::from_stream(received))
 }
 
-async fn until(what: impl Fn() -> bool) {
-    with_timeout(async {
-        while !what() {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
-}
-
 async fn metric(node: &Node, line: &str) -> bool {
     let text = String::from_utf8(node.get("/metrics").await.expect(200).body).unwrap();
     text.lines().any(|one| one == line)
 }
 
 async fn until_metric(node: &Node, line: &str) {
-    with_timeout(async {
-        while !metric(node, line).await {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
+    until(async || metric(node, line).await).await;
 }
 
 #[tokio::test]
@@ -132,7 +118,7 @@ async fn fill_class(node: &Node, held: (&str, &str, &str), refused: &[(&str, &st
     let (method, path, body) = held;
     let first = node.send(method, path, &[], body.to_owned());
     let rest = async {
-        until(|| arrived() == before + 1).await;
+        until(async || arrived() == before + 1).await;
         for (method, path) in refused {
             let reply = node.send(method, path, &[], text(method)).await;
             assert_eq!(reply.header("retry-after"), "1");

@@ -1,22 +1,11 @@
 //! Tests the change feed, `/v1/changes`.
 
-use std::time::Duration;
-
 use serde_json::{Value, json};
 
-use crate::harness::{Node, with_timeout};
+use crate::harness::{Node, until, with_timeout};
 
 pub(crate) const ANN: (&str, &str) = ("x-quorate-user", "ann");
 pub(crate) const BOB: (&str, &str) = ("x-quorate-user", "bob");
-
-pub(crate) async fn until(holds: impl AsyncFn() -> bool) {
-    with_timeout(async {
-        while !holds().await {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-    })
-    .await;
-}
 
 pub(crate) async fn has_metric(node: &Node, line: &str) -> bool {
     let metrics = node.get("/metrics").await.body;

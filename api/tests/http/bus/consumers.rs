@@ -8,8 +8,8 @@ use quorate_service::replica::ReplicaError;
 use quorate_state_machine::{Command, Revision, TrimJournal};
 use serde_json::{Value, json};
 
-use crate::bus::changes::{ANN, pluck, put, until, until_waiting};
-use crate::harness::{Node, Reply, with_timeout};
+use crate::bus::changes::{ANN, pluck, put, until_waiting};
+use crate::harness::{Node, Reply, until, with_timeout};
 use crate::streams::room_stream::limits;
 
 const GROUP: &str = "/v1/consumers/mailer";

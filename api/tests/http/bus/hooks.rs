@@ -14,9 +14,9 @@ use quorate_service::replica::{RaftState, ReplicaError};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use crate::bus::changes::{ANN, BOB, has_metric, pluck, put, until};
+use crate::bus::changes::{ANN, BOB, has_metric, pluck, put};
 use crate::bus::consumers::reads_during_sends;
-use crate::harness::Node;
+use crate::harness::{Node, until};
 
 const HOOK: &str = "/v1/hooks/crm";
 /// A pseudo status that makes the receiver never respond.

@@ -9,7 +9,7 @@ use quorate_state_machine::{AbandonLock, Command, Envelope};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 
-use crate::harness::{Node, Reply, with_timeout};
+use crate::harness::{Node, Reply, until};
 use crate::memory::MemoryReplica;
 use crate::server::sockets::{TestServer, read_to_end};
 
@@ -42,12 +42,7 @@ pub(crate) fn owners(list: &Value) -> Vec<&str> {
 
 /// Waits until the lock has this many waiters.
 pub(crate) async fn until_waiting(replica: &MemoryReplica, waiters: u32) {
-    with_timeout(async {
-        while replica.waiters("deploy") != waiters {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
+    until(async || replica.waiters("deploy") == waiters).await;
 }
 
 #[tokio::test]
@@ -276,12 +271,7 @@ async fn a_retry_with_the_same_key_joins_the_same_wait() {
     };
     let serve = async {
         let is_there = |(envelope, _): &&(Envelope, _)| envelope.idempotency.is_some();
-        with_timeout(async {
-            while node.replica.writes.lock().unwrap().iter().filter(is_there).count() < 2 {
-                tokio::task::yield_now().await;
-            }
-        })
-        .await;
+        until(async || node.replica.writes.lock().unwrap().iter().filter(is_there).count() >= 2).await;
         assert_eq!(node.replica.waiters("deploy"), 1);
         release(&node, held).await.expect(204);
     };
@@ -346,19 +336,9 @@ async fn a_lock_granted_to_a_disconnected_client_is_released() {
     // The lock is granted at once, but the response is held back until the client has disconnected.
     node.replica.hold_outcomes(true);
     let bob = ask_and_wait(&node, "bob", None).await;
-    with_timeout(async {
-        while node.replica.holder("deploy").is_none() {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
+    until(async || node.replica.holder("deploy").is_some()).await;
     drop(bob);
-    with_timeout(async {
-        while node.replica.holder("deploy").is_some() {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
+    until(async || node.replica.holder("deploy").is_none()).await;
     node.replica.hold_outcomes(false);
 }
 
@@ -387,12 +367,7 @@ async fn the_latest_request_with_a_key_owns_the_wait() {
     let before = node.replica.writes.lock().unwrap().len();
     let mut second = ask_and_wait(&node, "bob", Some("k1")).await;
     let writes = async |count| {
-        with_timeout(async {
-            while node.replica.writes.lock().unwrap().len() < count {
-                tokio::task::yield_now().await;
-            }
-        })
-        .await;
+        until(async || node.replica.writes.lock().unwrap().len() >= count).await;
     };
     writes(before + 1).await;
     drop(first);
@@ -446,12 +421,7 @@ async fn an_unknown_outcome_is_abandoned_but_a_key_gets_time_to_retry() {
             .count()
     };
     let until_abandoned = async |count| {
-        with_timeout(async {
-            while abandoned() < count {
-                tokio::time::sleep(Duration::from_millis(5)).await;
-            }
-        })
-        .await;
+        until(async || abandoned() >= count).await;
     };
     let unknown = || ReplicaError::CommitUnknown("the leader is gone".to_owned());
     // A lock request that certainly never reached the Raft log needs no `AbandonLock` command.

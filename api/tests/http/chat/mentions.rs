@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::notifications::{mention_both, notifying_node, until};
-use crate::harness::{Node, ask};
+use super::notifications::{mention_both, notifying_node};
+use crate::harness::{Node, ask, until};
 
 async fn get(node: &Node, path: &str) -> Value {
     node.send_empty("GET", path, &[("x-quorate-user", "ann")]).await.json()

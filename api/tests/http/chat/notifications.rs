@@ -15,7 +15,7 @@ use quorate_state_machine::chat::push::ListOutbox;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use crate::harness::{Node, Reply, with_timeout};
+use crate::harness::{Node, Reply, until};
 use crate::streams::room_stream::Stream;
 
 const ANN: (&str, &str) = ("x-quorate-user", "ann");
@@ -82,15 +82,6 @@ impl Hook {
         until(async || self.texts(name).len() >= texts.len()).await;
         assert_eq!(self.texts(name), texts, "{name}");
     }
-}
-
-pub(super) async fn until(holds: impl AsyncFn() -> bool) {
-    with_timeout(async {
-        while !holds().await {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    })
-    .await;
 }
 
 pub(super) async fn until_counted(node: &Node, outcome: &str, count: u64) {

@@ -10,8 +10,8 @@ use quorate_client::HookSecret;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use super::notifications::{mention_both, notifying_node, until, until_counted};
-use crate::harness::{Node, ask};
+use super::notifications::{mention_both, notifying_node, until_counted};
+use crate::harness::{Node, ask, until};
 
 /// The bytes 0 to 31.
 pub(crate) const SECRET: &str = "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";

@@ -13,8 +13,7 @@ use quorate_state_machine::{SpaceId, UserId};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use super::notifications::until;
-use crate::harness::{Node, ask, with_timeout};
+use crate::harness::{Node, ask, until, with_timeout};
 
 /// Starts a site whose titles are its paths, and which redirects to its query. Returns its URL and the requests.
 async fn site(host: &str) -> (String, Arc<Mutex<Vec<String>>>) {

@@ -1,14 +1,13 @@
 //! Tests what happens to scheduled messages when they are due.
 
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use quorate_service::replica::{Replica, ReplicaError};
 use quorate_state_machine::{Command, NewEpoch, SweepFiles};
 use serde_json::{Value, json};
 
 use crate::bus::changes::pluck;
-use crate::harness::{Node, ask, with_timeout};
+use crate::harness::{Node, ask, until};
 
 /// The time is ahead of the wall clock in the node's entries, and behind that of the machine.
 pub(crate) async fn schedule(node: &Node, name: &str, room: &str, message: Value) {
@@ -21,12 +20,7 @@ pub(crate) async fn schedule(node: &Node, name: &str, room: &str, message: Value
 /// Lets the node work through its queue. Returns the messages that are left.
 pub(crate) async fn send_due(node: &Node) -> Value {
     node.replica.notifies.store(true, Ordering::Relaxed);
-    with_timeout(async {
-        while node.replica.has_due_messages() {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    })
-    .await;
+    until(async || !node.replica.has_due_messages()).await;
     get(node, "/v1/me/scheduled").await["scheduled"].take()
 }
 

@@ -5,15 +5,13 @@ mod index;
 mod names;
 mod typing;
 
-use std::time::Duration;
-
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_api::ApiConfig;
 use quorate_state_machine::chat::search::GetHits;
 use quorate_state_machine::{Caller, Query, RoomId, Seq, SpaceId, query};
 use serde_json::{Value, json};
 
-use crate::harness::{Node, with_timeout};
+use crate::harness::{Node, until};
 
 const NOTHING: [&str; 0] = [];
 
@@ -22,15 +20,6 @@ async fn ask(node: &Node, user: &str, query: &str) -> Value {
     let headers = Vec::from_iter((user != "root").then_some(("x-quorate-user", user)));
     let path = format!("/v1/search?q={query}");
     node.send_empty("GET", &path, &headers).await.expect(200).json()
-}
-
-async fn until(mut holds: impl AsyncFnMut() -> bool) {
-    with_timeout(async {
-        while !holds().await {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    })
-    .await;
 }
 
 /// Repeats the search until the result is complete, and returns that page.

@@ -7,8 +7,7 @@ use serde_json::{Value, json};
 
 use super::{incoming_hook, refused};
 use crate::accounts::identities;
-use crate::bus::changes::until;
-use crate::harness::{Node, ask};
+use crate::harness::{Node, ask, until};
 use crate::server::sockets::TestServer;
 use crate::streams::room_stream::{Stream, limits};
 use crate::streams::websocket::Socket;

@@ -11,7 +11,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::harness::with_timeout;
+use crate::harness::{until, with_timeout};
 use crate::memory::MemoryReplica;
 
 pub(crate) struct TestServer {
@@ -82,12 +82,7 @@ impl TestServer {
     }
 
     pub(crate) async fn until_metric(&self, line: &str) {
-        with_timeout(async {
-            while !self.request("GET", "/metrics", "").await.contains(line) {
-                tokio::task::yield_now().await;
-            }
-        })
-        .await;
+        until(async || self.request("GET", "/metrics", "").await.contains(line)).await;
     }
 }
 
@@ -246,9 +241,7 @@ async fn beyond_the_bound_connections_are_turned_away() {
     assert!(refused.starts_with("HTTP/1.1 503 "), "{refused}");
     drop(first);
     // The node accepts a new connection once it has noticed that the first one is closed.
-    while !node.request("GET", "/livez", "").await.starts_with("HTTP/1.1 200 ") {
-        tokio::task::yield_now().await;
-    }
+    until(async || node.request("GET", "/livez", "").await.starts_with("HTTP/1.1 200 ")).await;
 }
 
 #[tokio::test]
@@ -351,9 +344,7 @@ async fn shutdown_lets_requests_finish_and_ends_streams() {
         .write_all(format!("{head}: {}\r\n\r\n{body}", body.len()).as_bytes())
         .await
         .unwrap();
-    while node.replica.writes.lock().unwrap().len() == seen {
-        tokio::task::yield_now().await;
-    }
+    until(async || node.replica.writes.lock().unwrap().len() != seen).await;
 
     node.stop.cancel();
     let rest = read_to_end(&mut stream).await;
@@ -376,9 +367,7 @@ async fn shutdown_waits_at_most_the_grace_period() {
         .write_all(b"GET /v1/users HTTP/1.1\r\nhost: q\r\n\r\n")
         .await
         .unwrap();
-    while node.replica.reads.lock().unwrap().is_empty() {
-        tokio::task::yield_now().await;
-    }
+    until(async || !node.replica.reads.lock().unwrap().is_empty()).await;
     node.stop.cancel();
     with_timeout(node.task).await.unwrap().unwrap();
     assert_eq!(read_to_end(&mut in_flight).await, "");

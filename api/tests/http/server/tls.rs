@@ -18,7 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_util::either::Either;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use crate::harness::with_timeout;
+use crate::harness::{until, with_timeout};
 use crate::memory::MemoryReplica;
 use crate::server::sockets::SHORT;
 
@@ -176,12 +176,7 @@ async fn a_new_certificate_is_loaded_and_no_connection_is_lost() {
     let other = Authority::new("two");
     other.issue(node.dir.path(), "127.0.0.1", false);
     let new = other.trust();
-    with_timeout(async {
-        while dial(&node.url(), Some(&new)).await.is_err() {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    })
-    .await;
+    until(async || dial(&node.url(), Some(&new)).await.is_ok()).await;
     assert!(
         get_livez(&mut before).await.starts_with("HTTP/1.1 200"),
         "the old connection works"
@@ -204,12 +199,7 @@ async fn an_expired_certificate_does_not_replace_a_good_one() {
             .unwrap()
             .contains("quorate_tls_files_rejected{port=\"client\"} 1")
     };
-    with_timeout(async {
-        while !rejected() {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    })
-    .await;
+    until(async || rejected()).await;
     let trust = node.authority.trust();
     with_timeout(dial(&node.url(), Some(&trust))).await.unwrap();
 }
@@ -218,12 +208,7 @@ async fn an_expired_certificate_does_not_replace_a_good_one() {
 async fn a_node_reached_under_another_name_loads_renewed_certificates() {
     let node = Node::start("a.example", false, false).await;
     node.authority.issue(node.dir.path(), "b.example", false);
-    with_timeout(async {
-        while !node.error(&node.authority.trust()).await.contains("for b.example") {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    })
-    .await;
+    until(async || node.error(&node.authority.trust()).await.contains("for b.example")).await;
 }
 
 #[tokio::test]

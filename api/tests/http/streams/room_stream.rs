@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tower::ServiceExt;
 
 use crate::contract;
-use crate::harness::{Node, Reply, request, with_timeout};
+use crate::harness::{Node, Reply, request, until, with_timeout};
 
 pub(crate) const STREAM: &str = "/v1/rooms/hall/stream";
 
@@ -137,13 +137,10 @@ pub(crate) fn limits(change: impl FnOnce(&mut Limits)) -> ApiConfig {
 }
 
 pub(crate) async fn until_metric(node: &Node, line: &str) {
-    with_timeout(async {
-        while !String::from_utf8(node.get("/metrics").await.body)
+    until(async || {
+        String::from_utf8(node.get("/metrics").await.body)
             .unwrap()
             .contains(line)
-        {
-            tokio::task::yield_now().await;
-        }
     })
     .await;
 }
@@ -332,12 +329,7 @@ async fn no_wake_up_is_lost() {
     stream.expect("bookmark").await;
     node.replica.hold_reads(true);
     node.send_messages("hall", &["1"]).await;
-    with_timeout(async {
-        while node.replica.reads_waiting.load(Ordering::Relaxed) == 0 {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
+    until(async || node.replica.reads_waiting.load(Ordering::Relaxed) != 0).await;
     node.send_messages("hall", &["2"]).await;
     node.replica.hold_reads(false);
     assert_eq!(stream.expect("message").await.data["seq"], 1);

@@ -14,8 +14,8 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::json;
 
-use super::{NOTHING, ask, change, found, marked, say_all, until};
-use crate::harness::Node;
+use super::{NOTHING, ask, change, found, marked, say_all};
+use crate::harness::{Node, until};
 
 const ANY: u64 = u64::MAX;
 

@@ -4,6 +4,7 @@ use quorate_api::{Accounts, ApiConfig, RootToken};
 use serde_json::{Value, json};
 
 use super::{Socket, close};
+use crate::harness::until;
 use crate::server::sockets::TestServer;
 
 const ROOT_TOKEN: &str = "root-0123456789-0123456789-0123456789";
@@ -112,18 +113,17 @@ async fn signing_out_closes_the_socket_after_pending_sends_are_answered() {
     // Sign out while the send's response is held back. The sign-out's response is held back too, but it is applied.
     let head = "DELETE /v1/sessions/current HTTP/1.1\r\nhost: q\r\nauthorization: ";
     let mut signing_out = node.connect().await;
-    while node
-        .replica
-        .writes
-        .lock()
-        .unwrap()
-        .iter()
-        .filter(|(envelope, _)| envelope.request_id.ends_with("/1"))
-        .count()
-        == 0
-    {
-        tokio::task::yield_now().await;
-    }
+    until(async || {
+        node.replica
+            .writes
+            .lock()
+            .unwrap()
+            .iter()
+            .filter(|(envelope, _)| envelope.request_id.ends_with("/1"))
+            .count()
+            != 0
+    })
+    .await;
     tokio::io::AsyncWriteExt::write_all(&mut signing_out, format!("{head}{bearer}\r\n\r\n").as_bytes())
         .await
         .unwrap();

@@ -9,20 +9,11 @@ use tokio::io::AsyncWriteExt;
 use tokio_tungstenite::tungstenite::Message;
 
 use super::{Socket, close, problem};
-use crate::harness::{Node, with_timeout};
+use crate::harness::{Node, until, with_timeout};
 use crate::server::sockets::{SHORT, TestServer};
 
 fn writes(node: &TestServer) -> usize {
     node.replica.writes.lock().unwrap().len()
-}
-
-async fn until(what: impl Fn() -> bool) {
-    with_timeout(async {
-        while !what() {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
 }
 
 #[tokio::test]
@@ -37,7 +28,7 @@ async fn reading_pauses_at_the_request_limit_and_loses_nothing() {
     for n in 0..10 {
         socket.send(&n.to_string(), "a").await;
     }
-    until(|| writes(&node) == before + 3).await;
+    until(async || writes(&node) == before + 3).await;
     // A ping on another socket gives the node enough time to read one more frame, if it were going to.
     other.assert_alive().await;
     assert_eq!(writes(&node), before + 3);
@@ -60,7 +51,7 @@ async fn reading_pauses_at_the_byte_limit_and_loses_nothing() {
     for n in 0..10 {
         socket.send(&n.to_string(), &"x".repeat(800)).await;
     }
-    until(|| writes(&node) == before + 3).await;
+    until(async || writes(&node) == before + 3).await;
     Socket::open(&node, &[]).await.assert_alive().await;
     assert_eq!(
         writes(&node),
@@ -276,7 +267,7 @@ async fn a_shutdown_answers_pending_sends_and_then_closes() {
     for n in 0..5 {
         socket.send(&n.to_string(), "a").await;
     }
-    until(|| writes(&node) == before + 5).await;
+    until(async || writes(&node) == before + 5).await;
     node.stop.cancel();
     node.replica.hold_outcomes(false);
     for _ in 0..5 {
