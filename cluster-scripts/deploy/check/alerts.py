@@ -38,9 +38,9 @@ def main(*ports):
     docs = proxies.DEPLOY.parent.parent / "docs"
     manual = (docs / "OPERATIONS.md").read_text()
 
-    until(lambda: "quorate_state_differs{" in metrics(ports), "the nodes have compared their data")
-    until(lambda: "quorate_backup_every_seconds{" in metrics(ports), "the nodes know of a backup")
-    until(lambda: "quorate_backup_failing{" in metrics(ports), "the nodes know of the schedule")
+    until(lambda: "quorate_state_differs{" in metrics(ports), "the nodes have compared their data", web.TIMEOUT_S)
+    until(lambda: "quorate_backup_every_seconds{" in metrics(ports), "the nodes know of a backup", web.TIMEOUT_S)
+    until(lambda: "quorate_backup_failing{" in metrics(ports), "the nodes know of the schedule", web.TIMEOUT_S)
     shown = set(re.findall(r"^(\w+)", metrics(ports), re.MULTILINE))
     named = set(re.findall(r"\b(?:quorate|process)_\w+", rules)) | {"up"}
     alerts = re.findall(r"- alert: (\w+)", rules)

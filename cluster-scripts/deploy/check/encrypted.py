@@ -76,7 +76,7 @@ def main(folder: pathlib.Path, certificate: pathlib.Path) -> None:
         nodes = [first] + [running.enter_context(Node(folder / str(n), "join", token)) for n, token in joins]
         ports, token = [node.port for node in nodes], (first.folder / "root-token").read_text().strip()
         root = client(first.port, first.authority, token)
-        until(lambda: [it["role"] for it in root.must("GET", "/v1/cluster")["nodes"]] == ["voter"] * 3, "all vote")
+        until(lambda: [it["role"] for it in root.must("GET", "/v1/cluster")["nodes"]] == ["voter"] * 3, "all vote", web.TIMEOUT_S)
         environment = {"QUORATE_CONFIG": str(first.folder / "quorate.toml")}
         subprocess.check_output([program(), "matrix", "enable", "chat.example.test"], env=environment)
 

@@ -135,7 +135,7 @@ def lose_leader(fault, turn, group, folder, certificate, nodes_folder, ports):
         for name, one in clients.items():
             one.wait_for_answers(killed)
             print(f"{name:10}" + "".join(f"{wait * 1000:8.0f}" for wait in one.longest(killed).values()))
-    until(lambda: all(web.Client(one).ask("GET", "/readyz")[0] == 200 for one in ports), "the node is back")
+    until(lambda: all(web.Client(one).ask("GET", "/readyz")[0] == 200 for one in ports), "the node is back", web.TIMEOUT_S)
 
 
 def main(fault, folder, certificate, nodes_folder, rounds, *ports):

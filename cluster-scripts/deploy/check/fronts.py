@@ -229,7 +229,7 @@ def with_dying_nodes(proxy, folder, certificate):
             with proxy.run(log.parent, certificate, nodes) as port:
                 body = None if method == "GET" else {"text": "once"}
                 status, _ = web.Client(port, certificate).ask(method, path, body, **headers)
-                until(lambda: not is_logged or path.split("?")[0] in log.read_text(), f"{proxy.name} logs {path}")
+                until(lambda: not is_logged or path.split("?")[0] in log.read_text(), f"{proxy.name} logs {path}", web.TIMEOUT_S)
             assert status in (502, 503, 504), f"{method}: {status}"
             assert TOKEN not in log.read_text(), f"{proxy.name} logged a secret:\n{log.read_text()}"
             keys = [key for own, key in taken if own == path]

@@ -27,7 +27,7 @@ def run(command, port, folder):
 
 
 def leader(ports):
-    return until(lambda: next((port for port in ports if web.Client(port).ask("GET", "/leader")[0] == 200), None), "a node leads")
+    return until(lambda: next((port for port in ports if web.Client(port).ask("GET", "/leader")[0] == 200), None), "a node leads", web.TIMEOUT_S)
 
 
 def main(binary, folder, *ports):

@@ -120,7 +120,7 @@ def start_polls(pool, user, port, since, nodes):
     while any(polls_at(node) == count for node, count in zip(nodes, before, strict=True)):
         assert len(polls) < 2 * len(nodes), "the proxy sends no poll to one of the nodes"
         polls.append(pool.submit(user.next_events, port, since))
-        until(lambda: sum(map(polls_at, nodes)) == sum(before) + len(polls), "the poll waits")
+        until(lambda: sum(map(polls_at, nodes)) == sum(before) + len(polls), "the poll waits", web.TIMEOUT_S)
     return polls
 
 

@@ -45,7 +45,7 @@ class Proxy:
         # Caddy tries for 5 s before it reports a failure.
         timeout = 1 if 200 in statuses else 15
         with Process(self.command(folder), folder / "log", self.environment(folder)) as process:
-            process.until(lambda: self.status(port, certificate, timeout) in statuses, f"{self.name} answers")
+            process.until(lambda: self.status(port, certificate, timeout) in statuses, f"{self.name} answers", web.TIMEOUT_S)
             yield port
 
     def status(self, port, certificate, timeout):
