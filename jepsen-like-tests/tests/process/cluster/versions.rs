@@ -86,7 +86,8 @@ async fn a_held_upgrade_can_be_taken_back_until_it_is_finished() {
     let build = Build {
         folder: tempfile::tempdir().unwrap(),
     };
-    let (former, config) = (CLUSTER_VERSION - 1, build.file().display().to_string());
+    // The test asks for `/v1/undo`, which needs version 6.
+    let (former, config) = (5, build.file().display().to_string());
     let limit = format!("cluster_version_max = {former}");
     std::fs::write(&config, &limit).unwrap();
     let options = Cluster::options().nodes(1).serve_args(&["--config", &config]);
