@@ -1,4 +1,4 @@
-//! Service discovery through three failovers. A dead instance disappears from every node within its ttl plus one
+//! Service discovery through failovers. A dead instance disappears from every node within its ttl plus one
 //! second, and a live instance stays registered.
 
 use std::convert::Infallible;
@@ -8,6 +8,7 @@ use anyhow::{Context, Result, ensure};
 use futures::future::{join_all, try_join_all};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, Response};
+use quorate_torture::is_long_run;
 use quorate_torture::wait::{Deadline, eventually};
 use serde_json::{Value, json};
 
@@ -22,11 +23,12 @@ const ROUNDING: Duration = Duration::from_millis(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn dead_instances_expire_in_time_and_live_ones_stay_through_three_failovers() {
+async fn dead_instances_expire_in_time_and_live_ones_stay_through_failovers() {
     let cluster = Cluster::options().start().await.unwrap();
     let living = cluster.expect(1, heartbeat("living", LIVING_TTL), 200).await.unwrap();
     let failovers = async {
-        for round in 0..3 {
+        let rounds = if is_long_run() { 3 } else { 1 };
+        for round in 0..rounds {
             fail_over(&cluster, round).await?;
         }
         anyhow::Ok(())

@@ -9,11 +9,12 @@ use anyhow::{Context, Result, ensure};
 use futures::future::join_all;
 use quorate_torture::cli::{Output, finish};
 use quorate_torture::cluster::Cluster;
+use quorate_torture::is_long_run;
 use quorate_torture::wait::eventually;
 
 use crate::WAIT_LIMIT;
 
-/// The number of pairs of runners, unless `QUORATE_TEST_LOCK_RUNS` overrides it.
+/// The number of pairs of runners in `make test-long`, unless `QUORATE_TEST_LOCK_RUNS` overrides it.
 const PAIRS: usize = 12;
 /// The number of pairs that run during each fault. Each pair has its own lock.
 const PAIRS_PER_FAULT: usize = 6;
@@ -29,7 +30,8 @@ const SECOND: &str =
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_first_command_is_dead_before_the_second_starts() {
-    let pairs: usize = std::env::var("QUORATE_TEST_LOCK_RUNS").map_or(PAIRS, |text| text.parse().unwrap());
+    let pairs = if is_long_run() { PAIRS } else { PAIRS_PER_FAULT };
+    let pairs: usize = std::env::var("QUORATE_TEST_LOCK_RUNS").map_or(pairs, |text| text.parse().unwrap());
     // A runner that learnt of the other nodes before the fault would keep its lock through them.
     let options = Cluster::options().unreachable_client_urls();
     let cluster = Arc::new(options.breakable_links().start().await.unwrap());

@@ -88,7 +88,7 @@ async fn a_page_shows_every_edit_that_was_acknowledged_before_it() {
     let stop = AtomicBool::new(false);
     let leader = cluster.leader().await.unwrap();
     // The number of edits in each phase: before the leader dies, while it is down, and after its restart.
-    let edits = if is_long_run() { 200 } else { 80 };
+    let edits = if is_long_run() { 200 } else { 40 };
     let writing = async {
         write(&cluster, &acknowledged, 1..edits).await;
         cluster.kill(leader).await.unwrap();

@@ -35,11 +35,15 @@ async fn a_leader_is_replaced_and_a_node_restarts_without_the_name_server() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_new_node_waits_for_names_that_take_longer_than_a_dial() {
-    let cluster = Cluster::options().named_peers().start().await.unwrap();
-    cluster
-        .set_name_server(NameServerState::After(Duration::from_millis(1500)))
-        .unwrap();
-    cluster.add(4).await.unwrap();
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_new_node_waits_for_names_that_take_longer_than_a_dial() {
+        let cluster = Cluster::options().named_peers().start().await.unwrap();
+        cluster
+            .set_name_server(NameServerState::After(Duration::from_millis(1500)))
+            .unwrap();
+        cluster.add(4).await.unwrap();
+    }
 }

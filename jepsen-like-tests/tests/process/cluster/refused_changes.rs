@@ -99,40 +99,6 @@ async fn ids_and_addresses_are_taken_once_and_changes_come_one_at_a_time() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_change_with_a_wrong_address_is_named_and_can_be_cancelled() {
-    let cluster = Cluster::options().start().await.unwrap();
-    let right = cluster.registration(&NewNode::new(4), None);
-    let mut wrong = right.clone();
-    wrong["peer_addr"] = cluster.registration(&NewNode::new(5), None)["peer_addr"].clone();
-    add(&cluster, 1, &wrong, 202).await;
-    let refused = add(&cluster, 1, &right, 409).await.json().unwrap();
-    let said = refused["detail"].as_str().unwrap();
-    let address = wrong["peer_addr"].as_str().unwrap();
-    for part in [address, "`quorate node remove 4`"] {
-        assert!(said.contains(part), "{said}");
-    }
-
-    cluster.start_new(&NewNode::new(4)).await.unwrap();
-    let expect_log = async |part: &str| {
-        let log = || cluster.node(4).process().log_since(0);
-        let has_part = async || log().contains(part).then_some(()).ok_or_else(log);
-        eventually("the new node says why it waits", WAIT_LIMIT, has_part)
-            .await
-            .unwrap();
-    };
-    expect_log("is being added with the peer address").await;
-    let said = quorate(&cluster, &["node", "remove", "4"], 0).await.stdout;
-    assert!(said.contains("adding node 4 was cancelled"), "{said}");
-    expect_log("adding this node was cancelled").await;
-    add(&cluster, 1, &right, 202).await;
-    cluster.wait_voter(4).await.unwrap();
-    // The earlier cancellation does not change what a real removal prints.
-    let said = quorate(&cluster, &["node", "remove", "4"], 0).await.stdout;
-    assert_eq!(said, "node 4 was removed\n");
-    cluster.forget(4);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_removal_that_would_cost_the_quorum_is_refused() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
@@ -176,4 +142,42 @@ async fn a_removal_that_would_cost_the_quorum_is_refused() {
     old.process().start().unwrap();
     assert!(!old.process().wait_exit(WAIT_LIMIT).await.unwrap().success());
     assert!(old.process().log_tail(4 << 10).contains("removed"));
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_change_with_a_wrong_address_is_named_and_can_be_cancelled() {
+        let cluster = Cluster::options().start().await.unwrap();
+        let right = cluster.registration(&NewNode::new(4), None);
+        let mut wrong = right.clone();
+        wrong["peer_addr"] = cluster.registration(&NewNode::new(5), None)["peer_addr"].clone();
+        add(&cluster, 1, &wrong, 202).await;
+        let refused = add(&cluster, 1, &right, 409).await.json().unwrap();
+        let said = refused["detail"].as_str().unwrap();
+        let address = wrong["peer_addr"].as_str().unwrap();
+        for part in [address, "`quorate node remove 4`"] {
+            assert!(said.contains(part), "{said}");
+        }
+
+        cluster.start_new(&NewNode::new(4)).await.unwrap();
+        let expect_log = async |part: &str| {
+            let log = || cluster.node(4).process().log_since(0);
+            let has_part = async || log().contains(part).then_some(()).ok_or_else(log);
+            eventually("the new node says why it waits", WAIT_LIMIT, has_part)
+                .await
+                .unwrap();
+        };
+        expect_log("is being added with the peer address").await;
+        let said = quorate(&cluster, &["node", "remove", "4"], 0).await.stdout;
+        assert!(said.contains("adding node 4 was cancelled"), "{said}");
+        expect_log("adding this node was cancelled").await;
+        add(&cluster, 1, &right, 202).await;
+        cluster.wait_voter(4).await.unwrap();
+        // The earlier cancellation does not change what a real removal prints.
+        let said = quorate(&cluster, &["node", "remove", "4"], 0).await.stdout;
+        assert_eq!(said, "node 4 was removed\n");
+        cluster.forget(4);
+    }
 }

@@ -111,39 +111,6 @@ async fn replicas_serve_everything_and_make_no_majority() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replica_takes_the_place_of_a_dead_voter_and_can_lead() {
-    let cluster = Cluster::options().start().await.unwrap();
-    cluster.create_room(1, "hall").await.unwrap();
-    cluster.add_replica(4).await.unwrap();
-    let bytes = uploads::bytes("picture", 300_000);
-    cluster.expect(1, uploads::upload(&bytes), 201).await.unwrap();
-    let has_file = async || is_stored(cluster.node(4).data(), &bytes).then_some(()).ok_or("not yet");
-    eventually("the replica has the file", WAIT_LIMIT, has_file)
-        .await
-        .unwrap();
-
-    let dead = cluster.leader().await.unwrap();
-    cluster.kill(dead).await.unwrap();
-    cluster.forget(dead);
-    cluster.leader_after(dead).await.unwrap();
-    // The second command is a repeat, which changes nothing.
-    for _ in 0..2 {
-        let promoted = quorate(&cluster, &["node", "promote", "4", "--replace", &dead.to_string()], 0).await;
-        assert_eq!(
-            promoted.stdout,
-            format!("node 4 is a voter in the place of node {dead}\n")
-        );
-    }
-    assert_eq!(cluster.transfer(4, Some(4)).await.unwrap(), 4);
-    assert_eq!(roles(&cluster, 4).await, [cluster.ids(), vec![]]);
-    say(&cluster, 4, "as the leader").await;
-
-    cluster.add_replica(5).await.unwrap();
-    cluster.remove(5).await.unwrap();
-    assert_eq!(node_of(&cluster.membership(4).await.unwrap(), 5), None);
-}
-
 mod long {
     use super::*;
 
@@ -227,5 +194,38 @@ mod long {
             }
         };
         assert_eq!(tokio::time::timeout(WAIT_LIMIT, ended).await.unwrap(), "not_ready");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_replica_takes_the_place_of_a_dead_voter_and_can_lead() {
+        let cluster = Cluster::options().start().await.unwrap();
+        cluster.create_room(1, "hall").await.unwrap();
+        cluster.add_replica(4).await.unwrap();
+        let bytes = uploads::bytes("picture", 300_000);
+        cluster.expect(1, uploads::upload(&bytes), 201).await.unwrap();
+        let has_file = async || is_stored(cluster.node(4).data(), &bytes).then_some(()).ok_or("not yet");
+        eventually("the replica has the file", WAIT_LIMIT, has_file)
+            .await
+            .unwrap();
+
+        let dead = cluster.leader().await.unwrap();
+        cluster.kill(dead).await.unwrap();
+        cluster.forget(dead);
+        cluster.leader_after(dead).await.unwrap();
+        // The second command is a repeat, which changes nothing.
+        for _ in 0..2 {
+            let promoted = quorate(&cluster, &["node", "promote", "4", "--replace", &dead.to_string()], 0).await;
+            assert_eq!(
+                promoted.stdout,
+                format!("node 4 is a voter in the place of node {dead}\n")
+            );
+        }
+        assert_eq!(cluster.transfer(4, Some(4)).await.unwrap(), 4);
+        assert_eq!(roles(&cluster, 4).await, [cluster.ids(), vec![]]);
+        say(&cluster, 4, "as the leader").await;
+
+        cluster.add_replica(5).await.unwrap();
+        cluster.remove(5).await.unwrap();
+        assert_eq!(node_of(&cluster.membership(4).await.unwrap(), 5), None);
     }
 }

@@ -143,23 +143,6 @@ async fn an_older_copy_is_refused_for_good_and_the_cluster_says_so() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_was_restarted_still_knows_what_its_peer_confirmed() {
-    let scenario = Scenario::new().await;
-    let Scenario {
-        cluster, leader, stale, ..
-    } = &scenario;
-    cluster.terminate(*leader, WAIT_LIMIT).await.unwrap();
-    scenario.start_on_copy();
-    cluster.restart(*leader).unwrap();
-    let said = exit_error(cluster.node(*stale).process()).await;
-    assert!(
-        said.contains(&format!("node {leader} knows that it had synced")),
-        "{said}"
-    );
-    scenario.assert_nothing_is_lost().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_with_writes_that_the_cluster_lost_stops_and_keeps_them() {
     let scenario = Scenario::new().await;
     let Scenario {
@@ -235,17 +218,6 @@ async fn a_clone_does_not_take_the_place_of_a_node_that_answers() {
     .unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_empty_node_under_a_removed_id_exits_with_the_reason() {
-    let cluster = Cluster::options().start().await.unwrap();
-    let node = cluster.node(3);
-    cluster.remove(3).await.unwrap();
-    std::fs::remove_dir_all(node.data()).unwrap();
-    node.process().start().unwrap();
-    let said = exit_error(node.process()).await;
-    assert!(said.contains("node 3 was removed from the cluster"), "{said}");
-}
-
 mod long {
     use super::*;
 
@@ -276,6 +248,34 @@ mod long {
         cluster.restart(*leader).unwrap();
         let said = exit_error(cluster.node(*leader).process()).await;
         assert!(said.contains("has lost acknowledged writes"), "{said}");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_node_that_was_restarted_still_knows_what_its_peer_confirmed() {
+        let scenario = Scenario::new().await;
+        let Scenario {
+            cluster, leader, stale, ..
+        } = &scenario;
+        cluster.terminate(*leader, WAIT_LIMIT).await.unwrap();
+        scenario.start_on_copy();
+        cluster.restart(*leader).unwrap();
+        let said = exit_error(cluster.node(*stale).process()).await;
+        assert!(
+            said.contains(&format!("node {leader} knows that it had synced")),
+            "{said}"
+        );
+        scenario.assert_nothing_is_lost().await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn an_empty_node_under_a_removed_id_exits_with_the_reason() {
+        let cluster = Cluster::options().start().await.unwrap();
+        let node = cluster.node(3);
+        cluster.remove(3).await.unwrap();
+        std::fs::remove_dir_all(node.data()).unwrap();
+        node.process().start().unwrap();
+        let said = exit_error(node.process()).await;
+        assert!(said.contains("node 3 was removed from the cluster"), "{said}");
     }
 }
 

@@ -101,26 +101,6 @@ async fn messages_are_sent_counted_and_read_back() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn messages_are_sent_over_websockets() {
-    let cluster = Cluster::options().start().await.unwrap();
-    let rooms = "--rooms 3 --members 2 --cleanup";
-    for line in [
-        "send --over ws --clients 12 --connections 2",
-        "send --over ws --rate 100 --keyed --nodes leader",
-        "batch --over ws --size 7 --clients 2 --keyed",
-    ] {
-        let printed = measured(&cluster, &format!("{line} {rooms}")).await;
-        let kind = line.split(' ').next().unwrap();
-        assert!(timed(&printed, kind).unwrap() > 0, "{printed}");
-        let back = &printed["read_back"];
-        assert!(
-            back["asked"].as_u64().unwrap() > 0 && back["asked"] == back["held"],
-            "{printed}"
-        );
-    }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn deliveries_and_hand_overs_are_timed() {
     let cluster = Cluster::options().start().await.unwrap();
     let printed = measured(&cluster, "streams --subscribers 6 --rooms 2 --rate 50").await;
@@ -239,5 +219,25 @@ mod long {
             .await
             .unwrap();
         assert_eq!(output.code, Some(1), "{output:?}");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn messages_are_sent_over_websockets() {
+        let cluster = Cluster::options().start().await.unwrap();
+        let rooms = "--rooms 3 --members 2 --cleanup";
+        for line in [
+            "send --over ws --clients 12 --connections 2",
+            "send --over ws --rate 100 --keyed --nodes leader",
+            "batch --over ws --size 7 --clients 2 --keyed",
+        ] {
+            let printed = measured(&cluster, &format!("{line} {rooms}")).await;
+            let kind = line.split(' ').next().unwrap();
+            assert!(timed(&printed, kind).unwrap() > 0, "{printed}");
+            let back = &printed["read_back"];
+            assert!(
+                back["asked"].as_u64().unwrap() > 0 && back["asked"] == back["held"],
+                "{printed}"
+            );
+        }
     }
 }

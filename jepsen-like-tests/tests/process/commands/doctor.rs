@@ -164,46 +164,50 @@ async fn an_admin_gets_the_findings_without_a_majority() {
     cluster.expect(1, ask("ada"), 403).await.unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_doctor_finds_refused_certificates_and_tls_settings_that_differ() {
-    let folder = tempfile::tempdir().unwrap();
-    let options = Cluster::options().binary(&wrapper(folder.path())).tls(true);
-    let cluster = options.env("QUORATE_ROOT_TOKEN", TOKEN).start().await.unwrap();
-    expect_findings(&cluster, &[]).await;
-    let mistyped = cluster.cli(&["status", "--token", &TOKEN[1..]]);
-    let said = cli::run(mistyped, WAIT_LIMIT).await.unwrap().stderr;
-    assert!(
-        said.contains("cut off or mistyped") && !said.contains("header"),
-        "{said}"
-    );
+mod long {
+    use super::*;
 
-    // Node 2 gets a certificate for the wrong host. It must keep using the old one, or the doctor could not reach it.
-    let certs = cluster.folder().join("certs");
-    let cert = async |words: &[&str]| {
-        let command = cluster.bare_cli(&[&["cert", "--dir", certs.to_str().unwrap()], words].concat());
-        let done = cli::run(command, WAIT_LIMIT).await.unwrap();
-        assert_eq!(done.code, Some(0), "{done:?}");
-    };
-    cert(&["--renew", "2=elsewhere.example"]).await;
-    expect_findings(&cluster, &["certificate 2"]).await;
-    eventually("node 2 says why", WAIT_LIMIT, async || {
-        let log = cluster.node(2).process().log_since(0);
-        log.contains("wrong host").then_some(()).ok_or(log)
-    })
-    .await
-    .unwrap();
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_doctor_finds_refused_certificates_and_tls_settings_that_differ() {
+        let folder = tempfile::tempdir().unwrap();
+        let options = Cluster::options().binary(&wrapper(folder.path())).tls(true);
+        let cluster = options.env("QUORATE_ROOT_TOKEN", TOKEN).start().await.unwrap();
+        expect_findings(&cluster, &[]).await;
+        let mistyped = cluster.cli(&["status", "--token", &TOKEN[1..]]);
+        let said = cli::run(mistyped, WAIT_LIMIT).await.unwrap().stderr;
+        assert!(
+            said.contains("cut off or mistyped") && !said.contains("header"),
+            "{said}"
+        );
 
-    std::fs::write(folder.path().join("3"), "set -- \"$@\" --tls-optional").unwrap();
-    cluster.terminate(3, WAIT_LIMIT).await.unwrap();
-    cluster.restart(3).unwrap();
-    expect_findings(&cluster, &["certificate 2", "setting"]).await;
+        // Node 2 gets a certificate for the wrong host. It must keep using the old one, or the doctor could not reach it.
+        let certs = cluster.folder().join("certs");
+        let cert = async |words: &[&str]| {
+            let command = cluster.bare_cli(&[&["cert", "--dir", certs.to_str().unwrap()], words].concat());
+            let done = cli::run(command, WAIT_LIMIT).await.unwrap();
+            assert_eq!(done.code, Some(0), "{done:?}");
+        };
+        cert(&["--renew", "2=elsewhere.example"]).await;
+        expect_findings(&cluster, &["certificate 2"]).await;
+        eventually("node 2 says why", WAIT_LIMIT, async || {
+            let log = cluster.node(2).process().log_since(0);
+            log.contains("wrong host").then_some(()).ok_or(log)
+        })
+        .await
+        .unwrap();
 
-    let digest = async || {
-        let sample = "quorate_tls_authorities_digest{port=\"peer\"}";
-        cluster.metric(1, sample).await.unwrap() as u64
-    };
-    let before = digest().await;
-    cert(&["--add-authority"]).await;
-    let has_changed = async || (digest().await != before).then_some(()).ok_or("it is the same");
-    eventually("the digest changes", WAIT_LIMIT, has_changed).await.unwrap();
+        std::fs::write(folder.path().join("3"), "set -- \"$@\" --tls-optional").unwrap();
+        cluster.terminate(3, WAIT_LIMIT).await.unwrap();
+        cluster.restart(3).unwrap();
+        expect_findings(&cluster, &["certificate 2", "setting"]).await;
+
+        let digest = async || {
+            let sample = "quorate_tls_authorities_digest{port=\"peer\"}";
+            cluster.metric(1, sample).await.unwrap() as u64
+        };
+        let before = digest().await;
+        cert(&["--add-authority"]).await;
+        let has_changed = async || (digest().await != before).then_some(()).ok_or("it is the same");
+        eventually("the digest changes", WAIT_LIMIT, has_changed).await.unwrap();
+    }
 }

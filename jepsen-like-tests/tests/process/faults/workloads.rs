@@ -184,19 +184,6 @@ async fn registers_are_linearizable_while_leaders_die() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_total_of_a_bank_stays_while_leaders_die() {
-    let run = run(&Bank, |events| count(events, bank::TRANSFER) >= 20).await.unwrap();
-    run.assert_no_violations();
-    run.assert_found(&[&BankChecker], |events| {
-        done(events, bank::READ).next().unwrap().value.as_mut().unwrap()["account-0"] = 1_000_000.into();
-    });
-    run.assert_found(&[&BankChecker], |events| {
-        let ledger = done(events, bank::LEDGER).next().unwrap();
-        ledger.value.as_mut().unwrap().as_array_mut().unwrap().pop();
-    });
-}
-
 mod long {
     use super::*;
 
@@ -397,6 +384,19 @@ mod long {
             Vec::<String>::new(),
             "the locks themselves must be correct"
         );
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_total_of_a_bank_stays_while_leaders_die() {
+        let run = run(&Bank, |events| count(events, bank::TRANSFER) >= 20).await.unwrap();
+        run.assert_no_violations();
+        run.assert_found(&[&BankChecker], |events| {
+            done(events, bank::READ).next().unwrap().value.as_mut().unwrap()["account-0"] = 1_000_000.into();
+        });
+        run.assert_found(&[&BankChecker], |events| {
+            let ledger = done(events, bank::LEDGER).next().unwrap();
+            ledger.value.as_mut().unwrap().as_array_mut().unwrap().pop();
+        });
     }
 }
 

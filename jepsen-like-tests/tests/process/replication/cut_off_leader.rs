@@ -86,29 +86,6 @@ async fn a_cut_off_leader_refuses_linearizable_reads_and_follows_once_healed() {
     );
 }
 
-/// A leader that can send but not receive cannot commit. Its heartbeats must not prevent the other nodes from electing
-/// a new leader.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_that_receives_nothing_is_replaced() {
-    let cluster = Arc::new(Cluster::options().breakable_links().start().await.unwrap());
-    let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    let old = cluster.leader().await.unwrap();
-    let others = cluster.others(old);
-    let load = Load::start(&chat, &others, 4, 2);
-    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
-    chat.history.fault("deafen", Some(old));
-    for other in &others {
-        cluster.network().cut_one_way(*other, old);
-    }
-    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
-    chat.history.fault("heal", None);
-    cluster.network().heal();
-    cluster.wait_all_ready().await.unwrap();
-    chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
-    load.stop().await.unwrap();
-    chat.drain_and_check().await.unwrap();
-}
-
 mod long {
     use super::*;
 
@@ -151,6 +128,29 @@ mod long {
         }
         load.stop().await.unwrap();
         cluster.wait_all_ready().await.unwrap();
+        chat.drain_and_check().await.unwrap();
+    }
+
+    /// A leader that can send but not receive cannot commit. Its heartbeats must not prevent the other nodes from electing
+    /// a new leader.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_leader_that_receives_nothing_is_replaced() {
+        let cluster = Arc::new(Cluster::options().breakable_links().start().await.unwrap());
+        let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
+        let old = cluster.leader().await.unwrap();
+        let others = cluster.others(old);
+        let load = Load::start(&chat, &others, 4, 2);
+        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
+        chat.history.fault("deafen", Some(old));
+        for other in &others {
+            cluster.network().cut_one_way(*other, old);
+        }
+        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
+        chat.history.fault("heal", None);
+        cluster.network().heal();
+        cluster.wait_all_ready().await.unwrap();
+        chat.wait_acknowledged(50, WAIT_LIMIT).await.unwrap();
+        load.stop().await.unwrap();
         chat.drain_and_check().await.unwrap();
     }
 }

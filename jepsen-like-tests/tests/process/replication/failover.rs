@@ -104,35 +104,6 @@ async fn replaces_killed_leaders(cluster: Arc<Cluster>) {
     assert!(verdict.acknowledged >= 600, "too little happened: {verdict}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn resets_of_the_leaders_connections_elect_nobody() {
-    let cluster = start_with_long_timeouts(true).await;
-    let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
-    let load = Load::on_all_nodes(&chat, 4, 1);
-    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
-    let leader = cluster.leader().await.unwrap();
-    let term_before = term(&cluster, leader).await;
-    chat.history.fault("reset", Some(leader));
-    for _ in 0..RESETS {
-        for other in cluster.others(leader) {
-            cluster.network().reset(leader, other);
-            cluster.network().reset(other, leader);
-        }
-        tokio::time::sleep(RESET_EVERY).await;
-    }
-    chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
-    assert_eq!(cluster.leader().await.unwrap(), leader);
-    for node in cluster.ids() {
-        assert_eq!(term(&cluster, node).await, term_before, "node {node}");
-        for sign in ["refused", "restarted"] {
-            let sample = format!("quorate_leaders_lost_total{{sign=\"{sign}\"}}");
-            assert_eq!(cluster.metric(node, &sample).await.unwrap(), 0.0, "node {node}, {sign}");
-        }
-    }
-    load.stop().await.unwrap();
-    chat.drain_and_check().await.unwrap();
-}
-
 /// A paused leader's sockets stay open and its kernel accepts new connections, so only its silence shows.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_paused_leader_is_replaced_before_the_time_out() {
@@ -193,6 +164,35 @@ mod long {
         assert_eq!(term(&cluster, new).await, term_before + 1);
         cluster.restart(old).unwrap();
         cluster.wait_all_ready().await.unwrap();
+        load.stop().await.unwrap();
+        chat.drain_and_check().await.unwrap();
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn resets_of_the_leaders_connections_elect_nobody() {
+        let cluster = start_with_long_timeouts(true).await;
+        let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
+        let load = Load::on_all_nodes(&chat, 4, 1);
+        chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
+        let leader = cluster.leader().await.unwrap();
+        let term_before = term(&cluster, leader).await;
+        chat.history.fault("reset", Some(leader));
+        for _ in 0..RESETS {
+            for other in cluster.others(leader) {
+                cluster.network().reset(leader, other);
+                cluster.network().reset(other, leader);
+            }
+            tokio::time::sleep(RESET_EVERY).await;
+        }
+        chat.wait_acknowledged(100, WAIT_LIMIT).await.unwrap();
+        assert_eq!(cluster.leader().await.unwrap(), leader);
+        for node in cluster.ids() {
+            assert_eq!(term(&cluster, node).await, term_before, "node {node}");
+            for sign in ["refused", "restarted"] {
+                let sample = format!("quorate_leaders_lost_total{{sign=\"{sign}\"}}");
+                assert_eq!(cluster.metric(node, &sample).await.unwrap(), 0.0, "node {node}, {sign}");
+            }
+        }
         load.stop().await.unwrap();
         chat.drain_and_check().await.unwrap();
     }

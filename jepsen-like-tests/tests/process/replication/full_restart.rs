@@ -34,35 +34,6 @@ async fn all_nodes_killed_under_load_lose_nothing_acknowledged() {
     );
 }
 
-/// A sender that does not know whether its message was stored retries after the restart.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_repeated_send_after_a_full_restart_is_the_same_message() {
-    let cluster = Cluster::options().start().await.unwrap();
-    cluster.create_room(1, "hall").await.unwrap();
-    let by_client_id = Call::post(messages("hall"), &json!({ "text": "once", "client_id": "c-1" }));
-    let by_key = Call::post(messages("hall"), &json!({ "text": "only once" })).key("k-1");
-    for (call, seq) in [(&by_client_id, 1), (&by_key, 2)] {
-        let sent = cluster.expect(2, call.clone(), 201).await.unwrap();
-        assert_eq!(sent.json().unwrap()["seq"], seq);
-        assert_eq!(sent.header("Idempotency-Replayed"), None);
-    }
-
-    cluster.kill_together(&cluster.ids()).await.unwrap();
-    cluster.start_all().unwrap();
-    cluster.wait_all_ready().await.unwrap();
-
-    for (call, seq) in [(&by_client_id, 1), (&by_key, 2)] {
-        let again = cluster.expect(3, call.clone(), 201).await.unwrap();
-        assert_eq!(again.json().unwrap()["seq"], seq);
-        assert_eq!(again.header("Idempotency-Replayed"), Some("true"));
-    }
-    let other = Call::post(messages("hall"), &json!({ "text": "twice", "client_id": "c-1" }));
-    cluster.expect(1, other, 422).await.unwrap();
-    let page = cluster.expect(1, Call::get(messages("hall")), 200).await.unwrap();
-    let (page, last_seq) = page_of(&page).unwrap();
-    assert_eq!((page.len(), last_seq), (2, 2));
-}
-
 mod long {
     use super::*;
 
@@ -100,5 +71,34 @@ mod long {
             let shown = cluster.expect(3, local(), 200).await.unwrap();
             assert_eq!(page_of(&shown).unwrap().1, round * SENDS);
         }
+    }
+
+    /// A sender that does not know whether its message was stored retries after the restart.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_repeated_send_after_a_full_restart_is_the_same_message() {
+        let cluster = Cluster::options().start().await.unwrap();
+        cluster.create_room(1, "hall").await.unwrap();
+        let by_client_id = Call::post(messages("hall"), &json!({ "text": "once", "client_id": "c-1" }));
+        let by_key = Call::post(messages("hall"), &json!({ "text": "only once" })).key("k-1");
+        for (call, seq) in [(&by_client_id, 1), (&by_key, 2)] {
+            let sent = cluster.expect(2, call.clone(), 201).await.unwrap();
+            assert_eq!(sent.json().unwrap()["seq"], seq);
+            assert_eq!(sent.header("Idempotency-Replayed"), None);
+        }
+
+        cluster.kill_together(&cluster.ids()).await.unwrap();
+        cluster.start_all().unwrap();
+        cluster.wait_all_ready().await.unwrap();
+
+        for (call, seq) in [(&by_client_id, 1), (&by_key, 2)] {
+            let again = cluster.expect(3, call.clone(), 201).await.unwrap();
+            assert_eq!(again.json().unwrap()["seq"], seq);
+            assert_eq!(again.header("Idempotency-Replayed"), Some("true"));
+        }
+        let other = Call::post(messages("hall"), &json!({ "text": "twice", "client_id": "c-1" }));
+        cluster.expect(1, other, 422).await.unwrap();
+        let page = cluster.expect(1, Call::get(messages("hall")), 200).await.unwrap();
+        let (page, last_seq) = page_of(&page).unwrap();
+        assert_eq!((page.len(), last_seq), (2, 2));
     }
 }

@@ -36,22 +36,26 @@ async fn a_terminated_leader_hands_over_and_exits_with_0() {
     assert!(verdict.acknowledged >= 300, "too little happened: {verdict}");
 }
 
-/// The last node cannot hand over to any peer, but must still exit cleanly.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn all_nodes_can_be_terminated_one_after_the_other_and_come_back() {
-    let cluster = Cluster::options().start().await.unwrap();
-    cluster.create_room(1, "hall").await.unwrap();
-    let position = cluster.wait_writable(1, "hall").await.unwrap();
-    for id in cluster.ids() {
-        let status = cluster.terminate(id, WAIT_LIMIT).await.unwrap();
-        assert_eq!(status.code(), Some(0), "node {id}: {status}");
-    }
-    cluster.start_all().unwrap();
-    cluster.wait_all_ready().await.unwrap();
-    for id in cluster.ids() {
-        let room = quorate_torture::chat::whole_room(&cluster, id, "hall", &position)
-            .await
-            .unwrap();
-        assert_eq!(room[0].1, "probe");
+mod long {
+    use super::*;
+
+    /// The last node cannot hand over to any peer, but must still exit cleanly.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn all_nodes_can_be_terminated_one_after_the_other_and_come_back() {
+        let cluster = Cluster::options().start().await.unwrap();
+        cluster.create_room(1, "hall").await.unwrap();
+        let position = cluster.wait_writable(1, "hall").await.unwrap();
+        for id in cluster.ids() {
+            let status = cluster.terminate(id, WAIT_LIMIT).await.unwrap();
+            assert_eq!(status.code(), Some(0), "node {id}: {status}");
+        }
+        cluster.start_all().unwrap();
+        cluster.wait_all_ready().await.unwrap();
+        for id in cluster.ids() {
+            let room = quorate_torture::chat::whole_room(&cluster, id, "hall", &position)
+                .await
+                .unwrap();
+            assert_eq!(room[0].1, "probe");
+        }
     }
 }

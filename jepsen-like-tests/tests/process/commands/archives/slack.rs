@@ -80,64 +80,6 @@ async fn start(serve_args: &[&str]) -> Site {
 }
 
 #[tokio::test]
-async fn people_who_left_are_suspended_and_channels_are_archived_once() {
-    let site = Site::start("slack", &[]).await;
-    let users = json!([{"id": "U1", "name": "ines", "deleted": false}, {"id": "U2", "name": "jon", "deleted": true}]);
-    site.write("users.json", users);
-    let topic = json!({"value": "tides &amp; <https://a.test|maps> by <@U1>"});
-    let old = json!({"id": "C1", "name": "old", "is_archived": true, "topic": topic});
-    site.write(
-        "channels.json",
-        json!([old, {"id": "C2", "name": "live", "is_archived": false}]),
-    );
-    // The history comes in two exports.
-    for day in [1, 2] {
-        site.write(
-            &format!("old/1970-01-0{day}.json"),
-            json!([message(day, "U2", "bye", json!({}))]),
-        );
-        assert_mentions(&site.import(&[]).await.0, &["messages 1/"]);
-        assert_eq!(site.get("/v1/rooms/old").await["archived"], true);
-        assert_eq!(site.get("/v1/suspensions").await["suspensions"][0]["user"], "jon");
-    }
-    for (change, count) in [
-        (json!({"edited": {"ts": "9.0"}}), "edits 1/0/0"),
-        (
-            json!({"reactions": [{"name": "tea", "users": ["U1"]}]}),
-            "reactions 1/0/0",
-        ),
-    ] {
-        site.write("old/1970-01-02.json", json!([message(2, "U2", "farewell", change)]));
-        assert_mentions(&site.import(&[]).await.0, &[count]);
-        assert_eq!(site.get("/v1/rooms/old").await["archived"], true);
-    }
-
-    // Ines and the room `live` are in use here when Slack closes them.
-    site.call(Call::delete("/v1/rooms/old/archive"), 204).await;
-    site.call(Call::delete("/v1/users/jon/suspension"), 204).await;
-    site.cluster.sign_in(1, "ines").await.unwrap();
-    site.call(Call::post("/v1/rooms/live/messages", &json!({"text": "hi"})), 201)
-        .await;
-    site.write(
-        "users.json",
-        json!([{"id": "U1", "deleted": true}, {"id": "U2", "deleted": true}]),
-    );
-    site.write(
-        "channels.json",
-        json!([old, {"id": "C2", "name": "live", "is_archived": true}]),
-    );
-    assert_mentions(
-        &site.import(&[]).await.1,
-        &["but is signed in here", "but its room live is not"],
-    );
-    assert_eq!(site.get("/v1/suspensions").await["suspensions"], json!([]));
-    assert_ne!(site.get("/v1/rooms/old").await["archived"], true);
-
-    let topic = &site.get("/v1/rooms/old").await["attributes"]["topic"];
-    assert_eq!(topic, "tides & maps (https://a.test) by @ines");
-}
-
-#[tokio::test]
 async fn a_repeated_import_keeps_the_format_of_each_message() {
     let site = Site::start("slack", &[]).await;
     site.write("channels.json", json!([{"id": "C1", "name": "quay"}]));
@@ -269,58 +211,6 @@ async fn a_newer_export_adds_what_is_new_and_undoes_no_change() {
     assert_mentions(&site.import(&namesake).await.0, &["people 4/0/0"]);
 }
 
-#[tokio::test]
-async fn what_was_deleted_comes_back_only_on_purpose() {
-    let site = start(&[]).await;
-    site.import(&[]).await;
-    site.cluster.sign_in(1, "jon").await.unwrap();
-    let unreact = Call::delete("/v1/rooms/quay/messages/2/reactions/%3Aoar%3A");
-    site.call(unreact.as_user("jon"), 204).await;
-    for path in ["/v1/rooms/quay/messages/2/pin", "/v1/rooms/crew", "/v1/users/tide-bot"] {
-        site.call(Call::delete(path), 204).await;
-    }
-    let before = site.transcript().await;
-    let (totals, lines) = site.import(&[]).await;
-    assert_mentions(
-        &totals,
-        &["people 0/3/1", "rooms 0/3/1", "reactions 0/1/1", "pins 0/0/1"],
-    );
-    assert_mentions(&lines, &["channel crew: its room was deleted (see --recreate)"]);
-    assert_eq!(site.transcript().await, before);
-    assert_mentions(
-        &site.import(&["--recreate", "crew"]).await.0,
-        &["people 0/3/1", "rooms 1/3/0"],
-    );
-
-    // The only owner has left the channel.
-    site.write("groups.json", json!([{"id": "G1", "name": "crew", "members": ["U1"]}]));
-    assert_mentions(&site.import(&[]).await.1, &["the export may be older"]);
-    let later = json!([message(13, "U1", "later", json!({}))]);
-    site.write("crew/1970-01-02.json", later);
-    site.import(&[]).await;
-    assert_mentions(&site.transcript().await, &["crew (group) ines*\n"]);
-}
-
-#[tokio::test]
-async fn two_imports_at_once_make_each_user_once_and_later_ones_name_what_they_do_not_change() {
-    let site = start(&[]).await;
-    tokio::join!(site.import(&[]), site.import(&[]));
-    assert_eq!(site.transcript().await, TRANSCRIPT);
-    assert_eq!(list(&site.get("/v1/users").await["users"]).len(), 4);
-
-    site.write("groups.json", json!([{"id": "G1", "name": "crew", "members": ["U2"]}]));
-    site.write("more.zip", "");
-    site.write("dock/1970-01-01.json", json!([message(30, "U1", "hi", json!({}))]));
-    assert_mentions(
-        &site.import(&["--dry-run"]).await.1,
-        &[
-            "ines is not in channel crew",
-            "skipped more.zip",
-            "names the folder dock/",
-        ],
-    );
-}
-
 /// The admin's quota of files stops the import in its third channel.
 #[tokio::test]
 async fn an_interrupted_import_resumes_and_the_admin_is_in_no_private_room() {
@@ -371,4 +261,119 @@ async fn nothing_is_sent_if_the_export_is_damaged_or_a_private_channel_would_be_
     );
     assert_mentions(&damaged.stderr, &["quay/1970-01-02.json", "incomplete"]);
     assert_eq!(site.get("/v1/users").await["users"], json!([]));
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test]
+    async fn people_who_left_are_suspended_and_channels_are_archived_once() {
+        let site = Site::start("slack", &[]).await;
+        let users =
+            json!([{"id": "U1", "name": "ines", "deleted": false}, {"id": "U2", "name": "jon", "deleted": true}]);
+        site.write("users.json", users);
+        let topic = json!({"value": "tides &amp; <https://a.test|maps> by <@U1>"});
+        let old = json!({"id": "C1", "name": "old", "is_archived": true, "topic": topic});
+        site.write(
+            "channels.json",
+            json!([old, {"id": "C2", "name": "live", "is_archived": false}]),
+        );
+        // The history comes in two exports.
+        for day in [1, 2] {
+            site.write(
+                &format!("old/1970-01-0{day}.json"),
+                json!([message(day, "U2", "bye", json!({}))]),
+            );
+            assert_mentions(&site.import(&[]).await.0, &["messages 1/"]);
+            assert_eq!(site.get("/v1/rooms/old").await["archived"], true);
+            assert_eq!(site.get("/v1/suspensions").await["suspensions"][0]["user"], "jon");
+        }
+        for (change, count) in [
+            (json!({"edited": {"ts": "9.0"}}), "edits 1/0/0"),
+            (
+                json!({"reactions": [{"name": "tea", "users": ["U1"]}]}),
+                "reactions 1/0/0",
+            ),
+        ] {
+            site.write("old/1970-01-02.json", json!([message(2, "U2", "farewell", change)]));
+            assert_mentions(&site.import(&[]).await.0, &[count]);
+            assert_eq!(site.get("/v1/rooms/old").await["archived"], true);
+        }
+
+        // Ines and the room `live` are in use here when Slack closes them.
+        site.call(Call::delete("/v1/rooms/old/archive"), 204).await;
+        site.call(Call::delete("/v1/users/jon/suspension"), 204).await;
+        site.cluster.sign_in(1, "ines").await.unwrap();
+        site.call(Call::post("/v1/rooms/live/messages", &json!({"text": "hi"})), 201)
+            .await;
+        site.write(
+            "users.json",
+            json!([{"id": "U1", "deleted": true}, {"id": "U2", "deleted": true}]),
+        );
+        site.write(
+            "channels.json",
+            json!([old, {"id": "C2", "name": "live", "is_archived": true}]),
+        );
+        assert_mentions(
+            &site.import(&[]).await.1,
+            &["but is signed in here", "but its room live is not"],
+        );
+        assert_eq!(site.get("/v1/suspensions").await["suspensions"], json!([]));
+        assert_ne!(site.get("/v1/rooms/old").await["archived"], true);
+
+        let topic = &site.get("/v1/rooms/old").await["attributes"]["topic"];
+        assert_eq!(topic, "tides & maps (https://a.test) by @ines");
+    }
+
+    #[tokio::test]
+    async fn what_was_deleted_comes_back_only_on_purpose() {
+        let site = start(&[]).await;
+        site.import(&[]).await;
+        site.cluster.sign_in(1, "jon").await.unwrap();
+        let unreact = Call::delete("/v1/rooms/quay/messages/2/reactions/%3Aoar%3A");
+        site.call(unreact.as_user("jon"), 204).await;
+        for path in ["/v1/rooms/quay/messages/2/pin", "/v1/rooms/crew", "/v1/users/tide-bot"] {
+            site.call(Call::delete(path), 204).await;
+        }
+        let before = site.transcript().await;
+        let (totals, lines) = site.import(&[]).await;
+        assert_mentions(
+            &totals,
+            &["people 0/3/1", "rooms 0/3/1", "reactions 0/1/1", "pins 0/0/1"],
+        );
+        assert_mentions(&lines, &["channel crew: its room was deleted (see --recreate)"]);
+        assert_eq!(site.transcript().await, before);
+        assert_mentions(
+            &site.import(&["--recreate", "crew"]).await.0,
+            &["people 0/3/1", "rooms 1/3/0"],
+        );
+
+        // The only owner has left the channel.
+        site.write("groups.json", json!([{"id": "G1", "name": "crew", "members": ["U1"]}]));
+        assert_mentions(&site.import(&[]).await.1, &["the export may be older"]);
+        let later = json!([message(13, "U1", "later", json!({}))]);
+        site.write("crew/1970-01-02.json", later);
+        site.import(&[]).await;
+        assert_mentions(&site.transcript().await, &["crew (group) ines*\n"]);
+    }
+
+    #[tokio::test]
+    async fn two_imports_at_once_make_each_user_once_and_later_ones_name_what_they_do_not_change() {
+        let site = start(&[]).await;
+        tokio::join!(site.import(&[]), site.import(&[]));
+        assert_eq!(site.transcript().await, TRANSCRIPT);
+        assert_eq!(list(&site.get("/v1/users").await["users"]).len(), 4);
+
+        site.write("groups.json", json!([{"id": "G1", "name": "crew", "members": ["U2"]}]));
+        site.write("more.zip", "");
+        site.write("dock/1970-01-01.json", json!([message(30, "U1", "hi", json!({}))]));
+        assert_mentions(
+            &site.import(&["--dry-run"]).await.1,
+            &[
+                "ines is not in channel crew",
+                "skipped more.zip",
+                "names the folder dock/",
+            ],
+        );
+    }
 }

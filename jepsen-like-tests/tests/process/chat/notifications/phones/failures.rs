@@ -75,37 +75,41 @@ async fn later_is_sent_again_and_only_a_dead_token_removes_its_device() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_expired_token_is_renewed_once_for_all_phones() {
-    let setup = Box::pin(Setup::start(Cluster::options().nodes(1).preload_fault_libraries())).await;
-    run(&setup.cluster, &["notify", "app", "test", "android", &token("probe")]).await;
-    setup.google.state().expire_bearers();
-    for device in ["one", "two", "three"] {
-        setup.register(device, &phone("android", device)).await;
-    }
-    setup.mention("tea", "Longjing?").await;
-    setup.wait_for("sent", 3).await;
-    assert_eq!(setup.google.state().bearers.len(), 2);
+mod long {
+    use super::*;
 
-    // If the new token is refused too, the node does not sign in for each attempt.
-    for _ in 0..3 {
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn an_expired_token_is_renewed_once_for_all_phones() {
+        let setup = Box::pin(Setup::start(Cluster::options().nodes(1).preload_fault_libraries())).await;
+        run(&setup.cluster, &["notify", "app", "test", "android", &token("probe")]).await;
         setup.google.state().expire_bearers();
-        let test = Call::post("/v1/push/apps/android/test", &json!({ "token": token("probe") }));
-        assert_eq!(setup.call(test, 200).await["accepted"], json!(false));
-    }
-    assert_eq!(setup.google.state().bearers.len(), 2);
+        for device in ["one", "two", "three"] {
+            setup.register(device, &phone("android", device)).await;
+        }
+        setup.mention("tea", "Longjing?").await;
+        setup.wait_for("sent", 3).await;
+        assert_eq!(setup.google.state().bearers.len(), 2);
 
-    // A node keeps Apple's token for at least 20 minutes. So it makes the first one with a clock that is behind.
-    if let Err(why) = setup.cluster.has_movable_clocks() {
-        return eprintln!("SKIPPED Apple's part of an_expired_token_is_renewed_once_for_all_phones: {why}");
+        // If the new token is refused too, the node does not sign in for each attempt.
+        for _ in 0..3 {
+            setup.google.state().expire_bearers();
+            let test = Call::post("/v1/push/apps/android/test", &json!({ "token": token("probe") }));
+            assert_eq!(setup.call(test, 200).await["accepted"], json!(false));
+        }
+        assert_eq!(setup.google.state().bearers.len(), 2);
+
+        // A node keeps Apple's token for at least 20 minutes. So it makes the first one with a clock that is behind.
+        if let Err(why) = setup.cluster.has_movable_clocks() {
+            return eprintln!("SKIPPED Apple's part of an_expired_token_is_renewed_once_for_all_phones: {why}");
+        }
+        let test = Call::post("/v1/push/apps/ios/test", &json!({ "token": token("probe") }));
+        setup.cluster.set_clock(1, -25 * 60).unwrap();
+        assert_eq!(setup.call(test.clone(), 200).await, json!({ "accepted": true }));
+        setup.cluster.set_clock(1, 0).unwrap();
+        setup.apple.state().expire_bearers();
+        for is_accepted in [false, true, true] {
+            assert_eq!(setup.call(test.clone(), 200).await["accepted"], is_accepted);
+        }
+        assert_eq!(setup.apple.state().refused, ["ExpiredProviderToken"]);
     }
-    let test = Call::post("/v1/push/apps/ios/test", &json!({ "token": token("probe") }));
-    setup.cluster.set_clock(1, -25 * 60).unwrap();
-    assert_eq!(setup.call(test.clone(), 200).await, json!({ "accepted": true }));
-    setup.cluster.set_clock(1, 0).unwrap();
-    setup.apple.state().expire_bearers();
-    for is_accepted in [false, true, true] {
-        assert_eq!(setup.call(test.clone(), 200).await["accepted"], is_accepted);
-    }
-    assert_eq!(setup.apple.state().refused, ["ExpiredProviderToken"]);
 }
