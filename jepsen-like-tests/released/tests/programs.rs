@@ -19,11 +19,10 @@ mod commit_1623fa55;
 #[path = "../709bae26/mod.rs"]
 mod commit_709bae26;
 
-use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 use std::process::Command;
 
-use quorate_torture::cluster::Cluster;
+use quorate_torture::cluster::{Cluster, unused_addresses};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_client_program_of_709bae26_runs() {
@@ -39,12 +38,9 @@ async fn the_embedding_program_of_1623fa55_runs() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_embedding_program_of_c424683_runs() {
-    // A node must know its ports before it starts. On a loopback address of this process nobody takes them meanwhile.
-    let [_, _, high, low] = std::process::id().to_be_bytes();
-    let listeners = [(); 2].map(|()| TcpListener::bind((Ipv4Addr::new(127, 8, high, low), 0)).unwrap());
-    let [client_addr, peer_addr] = listeners.map(|listener| listener.local_addr().unwrap());
+    let [addresses] = unused_addresses().unwrap();
     let folder = tempfile::tempdir().unwrap();
-    let program = c424683::embedded::run(folder.path(), client_addr, peer_addr);
+    let program = c424683::embedded::run(folder.path(), addresses.client, addresses.peer);
     Box::pin(program).await.unwrap();
 }
 
