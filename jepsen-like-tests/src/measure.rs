@@ -12,11 +12,6 @@ use anyhow::{Context, Result, ensure};
 
 use crate::cluster::Cluster;
 use crate::http::Call;
-use crate::wait::eventually;
-
-const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
-/// The number of bytes that the Raft log may still hold after a requested snapshot has purged it.
-const KEPT_BYTES: f64 = 17e6;
 
 /// Waits until every node has applied what the leader has.
 pub async fn wait_until_applied(cluster: &Cluster) -> Result<()> {
@@ -88,26 +83,6 @@ pub fn mb(bytes: f64) -> String {
     format!("{:.1} MB", bytes / 1e6)
 }
 
-/// Prints a table of each node's memory and disk use.
-pub async fn sizes(cluster: &Cluster) -> Result<()> {
-    println!("| node | memory | log on disk | state on disk | snapshot on disk |\n|---|---|---|---|---|");
-    for (id, now) in cluster.ids().into_iter().zip(memory(cluster).await?) {
-        let node = cluster.node(id);
-        let mut seen = HashSet::new();
-        // The order matters: files that the snapshot shares with the state are counted for the state.
-        let [log, state, snapshot] =
-            ["log", "state", "tmp"].map(|name| on_disk(&node.data().join(name), &mut seen) as f64);
-        println!(
-            "| {id} | {} | {} | {} | {} |",
-            mb(now),
-            mb(log),
-            mb(state),
-            mb(snapshot)
-        );
-    }
-    Ok(())
-}
-
 /// Returns the disk space of all files under `folder`, in bytes. A hard-linked file counts only once, using `seen`.
 pub fn on_disk(folder: &Path, seen: &mut HashSet<(u64, u64)>) -> u64 {
     let Ok(entries) = fs::read_dir(folder) else { return 0 };
@@ -122,35 +97,6 @@ pub fn on_disk(folder: &Path, seen: &mut HashSet<(u64, u64)>) -> u64 {
         }
     }
     bytes
-}
-
-/// Makes every node take a snapshot and purge its log. Returns `false` if this build does not support that.
-pub async fn snapshots(cluster: &Cluster) -> Result<bool> {
-    for id in cluster.ids() {
-        let before = cluster.metric(id, "quorate_log_retained_bytes").await;
-        let asked = cluster
-            .send(id, Call::post("/v1/cluster/snapshot", &serde_json::json!({})))
-            .await?;
-        if asked.status != 202 {
-            return Ok(false);
-        }
-        let before = before?;
-        eventually("the log is purged", SETTLE_TIMEOUT, async || {
-            let now = cluster
-                .metric(id, "quorate_log_retained_bytes")
-                .await
-                .map_err(|error| error.to_string())?;
-            // A purge may leave up to `KEPT_BYTES`, however small the log was.
-            if now < (before / 2.0).max(KEPT_BYTES) {
-                Ok(())
-            } else {
-                Err(format!("{now} of {before} bytes"))
-            }
-        })
-        .await?;
-    }
-    wait_until_applied(cluster).await?;
-    Ok(true)
 }
 
 /// Returns chat lines and a description of their source. They come from the `*.raw.txt` files in the folder

@@ -8,15 +8,12 @@ mod answers;
 mod bus;
 mod crowd;
 mod erasure;
-mod failover;
 mod feeds;
 mod files;
-mod growth;
 mod hostile;
-mod million;
+mod import;
 mod search;
-mod streams;
-mod ws;
+mod slow_readers;
 
 use anyhow::{Context, Result};
 use clap::Parser;
@@ -38,28 +35,18 @@ enum Measurement {
     Crowd(crowd::Part),
     /// What the erasure of a user with many messages costs other people
     Erasure(erasure::Flags),
-    /// How long no write is accepted when the leader is killed, stopped or paused
-    Failover(failover::Flags),
     /// The overview and feed of a user with many rooms, a room after retention, and read receipts
     Feeds,
     /// The upload and download of 1 GiB
     Files,
-    /// Sends and page reads as rooms grow in size and number
-    Growth,
     /// How hostile clients affect a normal one
     Hostile,
-    /// Import, memory, disk, restart and page reads for a room with a million messages
-    Million,
+    /// The import of a million messages, and the catch-up of a follower that has missed them
+    Import,
     /// The search index and its queries, for a million messages
     Search,
-    /// The memory and delay of event streams with thousands of readers
-    Streams,
-    /// Sends over WebSockets, compared with plain HTTP
-    Ws {
-        /// Length of each measurement
-        #[arg(default_value_t = 5)]
-        seconds: u64,
-    },
+    /// How stream readers that read nothing affect the others
+    SlowReaders,
 }
 
 fn main() -> Result<()> {
@@ -74,15 +61,12 @@ fn main() -> Result<()> {
         Measurement::Bus(flags) => runtime.block_on(bus::run(flags)),
         Measurement::Crowd(part) => runtime.block_on(crowd::run(part)),
         Measurement::Erasure(flags) => runtime.block_on(erasure::run(flags)),
-        Measurement::Failover(flags) => runtime.block_on(failover::run(flags)),
         Measurement::Feeds => runtime.block_on(feeds::run()),
         Measurement::Files => runtime.block_on(files::run()),
-        Measurement::Growth => runtime.block_on(growth::run()),
         Measurement::Hostile => runtime.block_on(hostile::run()),
-        Measurement::Million => runtime.block_on(million::run()),
+        Measurement::Import => runtime.block_on(import::run()),
         Measurement::Search => runtime.block_on(search::run()),
-        Measurement::Streams => runtime.block_on(streams::run()),
-        Measurement::Ws { seconds } => runtime.block_on(ws::run(seconds)),
+        Measurement::SlowReaders => runtime.block_on(slow_readers::run()),
     }
 }
 

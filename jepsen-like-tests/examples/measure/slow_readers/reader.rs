@@ -1,5 +1,4 @@
-//! A stream reader that is cheap enough to run two thousand times next to the nodes. It uses a bare socket and one
-//! task, and parses only the fields that it checks.
+//! A stream reader on a bare socket, whose receive buffer can be made small. It parses only the fields that it checks.
 
 use std::io;
 use std::net::SocketAddr;
