@@ -6,8 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use nix::sys::signal::Signal;
-use quorate_torture::cluster::{Process, wait_ready};
-use quorate_torture::http::Http;
+use quorate_torture::cluster::Process;
 use tempfile::TempDir;
 
 /// How long a system may take to start. Generous, because the disk may be busy.
@@ -69,15 +68,6 @@ impl Servers {
             process.log_tail(TAIL_BYTES)
         );
         self.processes.pop();
-        Ok(())
-    }
-
-    /// Waits until the servers, which are Quorate nodes with these URLs, are ready.
-    pub(crate) async fn wait_nodes_ready(&self, urls: &[String]) -> Result<()> {
-        let http = Http::trusting(None)?;
-        for ((name, process), url) in self.processes.iter().zip(urls) {
-            wait_ready(&http, url, process).await.with_context(|| name.clone())?;
-        }
         Ok(())
     }
 

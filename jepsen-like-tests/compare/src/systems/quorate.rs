@@ -259,26 +259,37 @@ pub(super) fn stage_spec(rooms: usize) -> FixtureSpec {
     }
 }
 
-/// Waits until all nodes are ready and exactly one is the leader. Returns the leader's index in `urls`.
+/// Waits until every node is ready and exactly one says that it leads, and returns that node's index.
 async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<usize> {
-    servers.wait_nodes_ready(urls).await?;
-    let deadline = Deadline::new("Quorate has one leader", READY_WITHIN);
+    let deadline = Deadline::new("all nodes of Quorate are ready", READY_WITHIN);
     let probe = reqwest::Client::builder()
         .no_proxy()
         .timeout(Duration::from_secs(1))
         .build()?;
-    loop {
+    'again: loop {
         servers.check()?;
         let mut leaders = Vec::new();
         for (index, url) in urls.iter().enumerate() {
-            let answer = probe.get(format!("{url}/leader")).send().await;
-            if answer.is_ok_and(|answer| answer.status().is_success()) {
-                leaders.push(index);
+            for (path, must) in [("readyz", true), ("leader", false)] {
+                let answer = probe.get(format!("{url}/{path}")).send().await;
+                let good = answer.as_ref().is_ok_and(|answer| answer.status().is_success());
+                match (must, good) {
+                    (true, false) => {
+                        deadline.wait_or_fail(format!("{url}/{path}: {answer:?}")).await?;
+                        continue 'again;
+                    }
+                    (false, true) => leaders.push(index),
+                    _ => {}
+                }
             }
         }
         match leaders[..] {
             [leader] => return Ok(leader),
-            _ => deadline.wait_or_fail(format!("the leaders are {leaders:?}")).await?,
+            _ => {
+                deadline
+                    .wait_or_fail(format!("there are {} leaders", leaders.len()))
+                    .await?
+            }
         }
     }
 }
