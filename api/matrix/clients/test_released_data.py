@@ -10,7 +10,7 @@ import pytest
 from devices import OWN_URL, enable_matrix, own_node
 from people import CLIENT, SERVER, Room, User, contents, ok, relation
 
-from local_nodes import program, until
+from local_nodes import program
 from support import REPOSITORY
 
 GOLDEN = REPOSITORY / "jepsen-like-tests/released/golden"
@@ -24,8 +24,6 @@ def recorded(request, tmp_path):
     recover = [program(), "recover", "data/node-1", "--into", "node-1", "--accept-data-loss"]
     subprocess.run(recover, cwd=tmp_path, check=True)
     with own_node(tmp_path) as root:
-        # Data of an older version is served before its version rises.
-        until(lambda: root.request("GET", "/v1/cluster").json().get("version", 0) >= 5)
         assert root.request("GET", f"{CLIENT}/login").status_code == 404
         enable_matrix(root)
         yield json.loads((tmp_path / "data/want.json").read_text())
