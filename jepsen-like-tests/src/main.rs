@@ -98,6 +98,9 @@ struct RunArgs {
     /// and `--workload all` includes those workloads only with this flag
     #[arg(long)]
     accounts: bool,
+    /// Inject faults as against the shipped program, which cannot be held at a point
+    #[arg(long)]
+    no_hold_points: bool,
     /// Directory for history.jsonl, report.html, result.json and the nodes' logs; by default a new directory in
     /// torture-runs
     #[arg(long, value_name = "DIR")]
@@ -230,6 +233,7 @@ fn run_command(args: RunArgs) -> Result<u8> {
         every_ms: args.every_ms,
         tls: args.tls,
         accounts: args.accounts || workloads.iter().any(|workload| workload.needs_accounts()),
+        no_hold_points: args.no_hold_points,
         binary: args.binary,
         out,
     };
@@ -247,6 +251,7 @@ async fn run_settings(
         .nodes(settings.nodes)
         .tls(settings.tls)
         .accounts(settings.accounts)
+        .hold_points(!settings.no_hold_points)
         .receiver(workloads.iter().any(|workload| workload.needs_receiver()));
     let cluster = if needs_self_repair(&settings.nemeses) {
         self_repair::configure(options, &settings.nemeses).start().await?

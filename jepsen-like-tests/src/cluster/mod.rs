@@ -133,6 +133,7 @@ pub struct Cluster {
     certificates: Option<Certificates>,
     /// `None` if the nodes run with `--auth open`.
     accounts: Option<Accounts>,
+    uses_hold_points: bool,
     folder: TempDir,
     /// The disk that holds `folder` if the cluster is isolated, which means that its nodes have their own network
     /// namespaces and disks.

@@ -23,7 +23,6 @@ use self::diallers::Diallers;
 use self::flow::{Flow, Impairment, proxy_connection};
 use super::addresses::Block;
 use super::namespaces::{self, Namespaces};
-use crate::wait::eventually;
 
 type Flows = Arc<RwLock<BTreeMap<(u64, u64), Arc<Flow>>>>;
 
@@ -132,17 +131,6 @@ impl Network {
         for flow in self.flows_to(to) {
             flow.cut_after(bytes);
         }
-    }
-
-    /// Waits until a flow to the node is cut.
-    pub async fn wait_cut(&self, to: u64, within: Duration) -> Result<()> {
-        eventually("a flow reaches its byte limit", within, async || {
-            match self.flows_to(to).iter().any(|flow| flow.is_cut()) {
-                true => Ok(()),
-                false => Err("no flow is cut"),
-            }
-        })
-        .await
     }
 
     fn flows_to(&self, id: u64) -> Vec<Arc<Flow>> {
@@ -355,6 +343,7 @@ mod tests {
     use tokio::net::TcpStream;
 
     use super::*;
+    use crate::wait::eventually;
 
     /// Connects node 1 to node 2 through the proxy and returns both ends. This process plays both nodes, and is
     /// registered as node 1.
@@ -427,11 +416,14 @@ mod tests {
         network.cut_after(2, 2);
         near.write_all(b"a").await.expect("the proxy reads");
         assert!(arrives(&mut far).await);
-        let early = network.wait_cut(2, Duration::from_millis(50)).await;
-        assert!(early.is_err(), "one byte is left");
+        let is_cut = || network.flows_to(2).iter().any(|flow| flow.is_cut());
+        assert!(!is_cut(), "one byte is left");
         near.write_all(b"b").await.expect("the proxy reads");
         assert!(arrives(&mut far).await);
-        network.wait_cut(2, Duration::from_secs(10)).await.expect("used up");
+        let used_up = async || is_cut().then_some(()).ok_or("no flow is cut");
+        eventually("the flow is cut", Duration::from_secs(10), used_up)
+            .await
+            .expect("used up");
         near.write_all(b"c").await.expect("the kernel buffers");
         assert!(is_silent(&mut far).await);
         network.heal();

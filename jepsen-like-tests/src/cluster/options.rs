@@ -41,6 +41,7 @@ pub struct Options {
     tls: bool,
     receiver: bool,
     accounts: bool,
+    hold_points: bool,
 }
 
 impl Cluster {
@@ -61,6 +62,7 @@ impl Cluster {
             tls: false,
             receiver: false,
             accounts: false,
+            hold_points: true,
         }
     }
 }
@@ -161,6 +163,12 @@ impl Options {
         self
     }
 
+    /// With `false`, the cluster treats its program as one without hold points.
+    pub fn hold_points(mut self, hold_points: bool) -> Self {
+        self.hold_points = hold_points;
+        self
+    }
+
     /// Enables everything that faults need: [`Options::preload_fault_libraries`], plus [`Options::isolated`] if
     /// `isolation` is given, or [`Options::breakable_links`] if not.
     pub fn for_faults(self, isolation: Option<Isolation>) -> Self {
@@ -233,6 +241,7 @@ impl Options {
             folder,
             certificates,
             accounts: accounts.transpose()?,
+            uses_hold_points: self.hold_points,
             _work_disk: work_disk,
             disks: self.disks,
             clocks: self.clocks,

@@ -36,6 +36,8 @@ pub struct Settings {
     pub tls: bool,
     /// Whether the nodes run with `--auth on`.
     pub accounts: bool,
+    /// Whether faults leave the hold points of the program unused.
+    pub no_hold_points: bool,
     /// The `quorate` binary given with `--binary`, if any.
     pub binary: Option<PathBuf>,
     /// The directory for the history, the report and the logs.
@@ -58,7 +60,7 @@ impl Settings {
         let option = |flag, value: Option<u64>| value.map(|value| format!(" {flag} {value}")).unwrap_or_default();
         format!(
             "torture run --nodes {} --workload {} --nemesis {} --seconds {} --seed {} --clients {} \
-             --faults-at-once {} --every-ms {}{}{}{}{}{}{}",
+             --faults-at-once {} --every-ms {}{}{}{}{}{}{}{}",
             self.nodes,
             list(&self.workloads),
             list(&self.nemeses),
@@ -72,6 +74,7 @@ impl Settings {
             option("--write-gap-ms-max", self.write_gap_ms_max),
             if self.tls { " --tls" } else { "" },
             if self.accounts { " --accounts" } else { "" },
+            if self.no_hold_points { " --no-hold-points" } else { "" },
             binary.unwrap_or_default()
         )
     }

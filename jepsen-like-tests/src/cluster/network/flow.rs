@@ -58,6 +58,7 @@ impl Flow {
         self.open.send_replace(false);
     }
 
+    #[cfg(test)]
     pub(super) fn is_cut(&self) -> bool {
         !*self.open.borrow()
     }

@@ -92,7 +92,7 @@ impl Cluster {
     }
 
     async fn arm_in(&self, folder: &Path, point: &str) -> Result<Option<Hold>> {
-        let Some(names) = list_points(&self.binary).await? else {
+        let Some(names) = list_points(&self.binary).await?.filter(|_| self.uses_hold_points) else {
             return Ok(None);
         };
         let is_known = names.split_whitespace().any(|name| name == point);

@@ -120,13 +120,15 @@ impl Fault for Rebuild {
 async fn begin_transfer_and_cut(round: &Round<'_>, missed_room: &str) -> Result<Option<(PathBuf, u64)>> {
     let (cluster, id) = (round.cluster, round.victim.id);
     let received = cluster.node(id).data().join("tmp/snapshot.received");
+    // A table is empty between its creation and its first chunk.
+    let arrived = || largest_table(&received).filter(|(_, bytes)| *bytes > 0);
     let mut hold = cluster.arm(id, "chunk-stored").await?;
     if hold.is_none() {
         cluster.network().cut_after(id, CUT_AFTER_BYTES);
     }
     cluster.restart(id)?;
     let (deadline, mut allowed_at) = (round.deadline("a table arrives"), Instant::now());
-    while largest_table(&received).is_none() {
+    while arrived().is_none() {
         if let Some(hold) = &mut hold {
             hold.advance().await?;
             continue;
@@ -145,7 +147,7 @@ async fn begin_transfer_and_cut(round: &Round<'_>, missed_room: &str) -> Result<
     for other in cluster.others(id) {
         cluster.network().cut_one_way(other, id);
     }
-    Ok(largest_table(&received))
+    Ok(arrived())
 }
 
 async fn has_room(cluster: &Cluster, id: u64, room: &str) -> bool {

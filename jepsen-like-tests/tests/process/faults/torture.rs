@@ -110,6 +110,7 @@ fn settings(out: &Path, faults: &[Simple], seconds: u64) -> Settings {
         every_ms: 500,
         tls: false,
         accounts: true,
+        no_hold_points: false,
         binary: None,
         out: out.to_owned(),
     }
