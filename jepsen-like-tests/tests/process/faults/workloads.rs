@@ -295,7 +295,9 @@ mod long {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn locks_last_their_ttl_under_a_leader_whose_clock_is_an_hour_ahead() {
         let Some(clock) = SkewedClock::off_by("+3600") else {
-            return println!("SKIPPED workloads::locks_last_their_ttl: libfaketime is not installed (Debian: faketime)");
+            return println!(
+                "SKIPPED workloads::locks_last_their_ttl: libfaketime is not installed (Debian: faketime)"
+            );
         };
         let options = Cluster::options().nodes(5).skewed_clock(2, clock);
         let enough = |events: &[Event]| [ACQUIRE, RENEW, ADD].iter().all(|f| count(events, f) >= 20);
