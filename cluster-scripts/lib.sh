@@ -185,7 +185,7 @@ use_shipped_profile() {
 # optimisations off. Cargo keeps these builds apart from those of rustc, and shares the dependencies.
 lint_while_building() { export RUSTC_WORKSPACE_WRAPPER=clippy-driver; }
 
-# Roughly the CPU seconds of a first build with RocksDB, on the machine of the figures in README.md.
+# Roughly the CPU seconds of a first build with RocksDB, on a Xeon at 2.0 GHz.
 declare -A PROGRAM_CPU_SECONDS=([dev]=1600 [release]=3700 [dist]=4500)
 # The percentage of a build that cannot run in parallel.
 SERIAL_PERCENT=10
