@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use async_trait::async_trait;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -88,7 +88,12 @@ impl Fault for Rebuild {
             // A node that is few entries behind is ready before it has installed the snapshot.
             let deadline = round.deadline("the snapshot is installed");
             while !has_room(cluster, id, &room).await {
-                deadline.wait_or_fail("the node lacks what it has missed").await?;
+                // A node that refuses a snapshot goes on. One that installs a damaged snapshot may end at once.
+                match (self, cluster.node(id).process().is_running()) {
+                    (_, true) => deadline.wait_or_fail("the node lacks what it has missed").await?,
+                    (Self::Damaged, false) => bail!("it has accepted a damaged snapshot, and has ended"),
+                    (Self::Interrupted, false) => bail!("it has ended during the transfer"),
+                }
             }
             round.wait_healed().await?;
             let log = round.log_of(id);
