@@ -54,7 +54,7 @@ impl Cluster {
 
     /// Sends SIGSTOP to the node. The process stops running but keeps its sockets open.
     pub fn pause(&self, id: u64) -> Result<()> {
-        self.node(id).process.signal(Signal::SIGSTOP)
+        self.node(id).process.pause()
     }
 
     /// Sends SIGCONT to the node.

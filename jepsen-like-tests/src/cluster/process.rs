@@ -9,7 +9,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{Mutex, OnceLock, mpsc};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use nix::sys::signal::{Signal, kill};
@@ -85,6 +85,25 @@ impl Process {
         }
         let pid = i32::try_from(running.id()).expect("a process id is positive and small");
         Ok(kill(Pid::from_raw(pid), signal)?)
+    }
+
+    /// Sends SIGSTOP, and waits for its effect. The other threads go on until the one that gets the signal is scheduled.
+    pub fn pause(&self) -> Result<()> {
+        /// A thread that waits for a hung disk takes no signal. The process then stops later.
+        const WAIT_MAX: Duration = Duration::from_secs(1);
+        self.signal(Signal::SIGSTOP)?;
+        let began = Instant::now();
+        while !self.is_paused() && began.elapsed() < WAIT_MAX {
+            std::thread::sleep(Duration::from_micros(200));
+        }
+        Ok(())
+    }
+
+    fn is_paused(&self) -> bool {
+        let status = self
+            .id()
+            .and_then(|id| std::fs::read_to_string(format!("/proc/{id}/status")).ok());
+        status.is_some_and(|status| status.contains("State:\tT"))
     }
 
     /// Returns the id of the most recently started process.
@@ -252,7 +271,8 @@ mod tests {
     #[tokio::test]
     async fn a_paused_process_dies_with_its_owner() {
         let (_folder, process) = shell("exec tail -f /dev/null");
-        process.signal(Signal::SIGSTOP).expect("the shell runs");
+        process.pause().expect("the shell runs");
+        assert!(process.is_paused());
         assert!(process.is_running());
         let pid = process
             .child
