@@ -18,13 +18,14 @@ import struct
 import sys
 import threading
 import urllib.parse
+from functools import partial
 
 import local_nodes
-from local_nodes import until
 
 HOST = "127.7.1.{}"
 CLIENT, PEER, LISTEN = 7100, 7200, 7300
 SOON = 30
+until = partial(local_nodes.until, seconds=SOON)
 
 
 class Wire:

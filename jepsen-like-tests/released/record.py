@@ -27,7 +27,8 @@ import urllib.parse
 from functools import partial
 from typing import Any
 
-from local_nodes import Cluster, Node, until
+import local_nodes
+from local_nodes import Cluster, Node
 
 Want = dict[str, Any]
 # Requests to record, as (caller, path).
@@ -37,6 +38,7 @@ NODES = [1, 2, 3]
 HOST = "127.7.2.{}"
 CLIENT, PEER = 7100, 7200
 SOON = 30
+until = partial(local_nodes.until, seconds=SOON)
 DAY_S = 24 * 3600
 # No start reads these, and RocksDB's have paths of the recording machine.
 LEFT_OUT = ["LOG", "LOG.old.*", "OPTIONS-*", "tmp", "node-?.log"]
