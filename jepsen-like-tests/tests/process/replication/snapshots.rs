@@ -46,22 +46,26 @@ async fn wait_received(cluster: &Cluster, id: u64) {
 async fn a_snapshot_without_new_entries_ends_although_writes_go_on() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
     // A new cluster writes a few entries by itself, and one of them may come between the two snapshots.
-    for round in 0..5 {
+    let mut rooms = 0;
+    eventually("no entry comes between two snapshots", WAIT_LIMIT, async || {
         let first = cluster.complete_snapshot(1, WAIT_LIMIT).await.unwrap();
         let Some(mut hold) = cluster.arm_or_skip(1, "snapshot-written").await.unwrap() else {
-            return;
+            return Ok(());
         };
+        rooms += 1;
         let write = async {
             hold.wait_reached().await.unwrap();
-            cluster.create_room(1, &format!("room-{round}")).await.unwrap();
+            cluster.create_room(1, &format!("room-{rooms}")).await.unwrap();
             hold.release();
         };
         let (second, ()) = tokio::join!(cluster.complete_snapshot(1, WAIT_LIMIT), write);
-        if second.unwrap() == first {
-            return;
+        match second.unwrap() {
+            second if second == first => Ok(()),
+            second => Err(format!("the snapshots end at {first:?} and {second:?}")),
         }
-    }
-    panic!("each snapshot had new entries");
+    })
+    .await
+    .unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
