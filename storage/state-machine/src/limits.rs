@@ -53,12 +53,17 @@ pub const MEMBERSHIPS_ENDED_MAX: usize = 10_000;
 
 /// How long an idempotency key is remembered, on the replicated clock: 24 hours.
 pub const DEDUP_TTL_MS: u64 = 24 * 60 * 60 * 1000;
-/// The maximum number of stored idempotency keys. A record and its entry in the expiry queue take about 100 bytes, so
-/// the table stays below 2 GB on disk. This allows 185 new keys per second all day. At the limit, new keys are refused
-/// as rate limited, and no key is deleted early.
+/// The idempotency records of this much time are deleted together. A shorter period would free the disk sooner, and add
+/// reads to each lookup.
+pub(crate) const DEDUP_PERIOD_MS: u64 = DEDUP_TTL_MS / 2;
+/// A user's share of idempotency records in one period, counting only requests that were refused or changed nothing.
+/// That is over two a second. Beyond it, such requests are refused as rate limited, and are not recorded.
+pub(crate) const DEDUP_NO_OPS_MAX: u32 = 100_000;
+/// The maximum number of stored idempotency keys below cluster version 7. At the limit, new keys are refused as rate
+/// limited, and no key is deleted early.
 pub const DEDUP_RECORDS_MAX: u64 = 16_000_000;
-/// The maximum number of expired idempotency records that one command deletes. A command adds at most one record, so
-/// the table can shrink.
+/// The maximum number of expired idempotency records that one command deletes below cluster version 7. A command adds at
+/// most one record, so the table can shrink.
 pub const DEDUP_SWEPT_MAX: usize = 4;
 
 /// The range of a lock's ttl. With a shorter ttl, renewals over a network would be unreliable. With a longer one, a

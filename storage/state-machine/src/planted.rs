@@ -119,7 +119,7 @@ mod on {
 
 /// Returns the change that deletes all idempotency records, for [`Bug::DedupMissingFromSnapshot`].
 pub fn dedup_rows(space: crate::ids::SpaceId) -> crate::engine::view::Change {
-    let std::ops::Range { start: from, end: to } = KeyGroup::all::<at::Dedup>().range(space);
+    let std::ops::Range { start: from, end: to } = KeyGroup::all::<at::KeyedResult>().range(space);
     crate::engine::view::Change::DeleteRange { from, to }
 }
 

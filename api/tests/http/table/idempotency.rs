@@ -2,8 +2,8 @@
 //! nothing else. Earlier refusals are not stored.
 
 use quorate_api::ApiConfig;
-use quorate_state_machine::engine::keys::{Key, at};
-use quorate_state_machine::engine::query::progress;
+use quorate_state_machine::engine::keys::Key;
+use quorate_state_machine::engine::query::{StateProgress, progress};
 use quorate_state_machine::{MemoryView, SpaceId};
 
 use super::case::{Case, parse};
@@ -17,27 +17,31 @@ const KEY: &str = "refused";
 
 /// Asserts that the only change to the state is the new idempotency record.
 fn only_the_record(before: &MemoryView, after: &MemoryView, case: &Case) {
-    let mut added = Vec::new();
+    let (mut added, mut counts) = (Vec::new(), 0);
     let old: std::collections::BTreeMap<&[u8], &[u8]> = before.iter().collect();
     for (key, value) in after.iter() {
         let (_, row_key) = Key::decode(key).unwrap();
         match (old.get(key), row_key) {
-            // The system row holds the number of records and their earliest expiry, so it changes. Its other fields are
+            // The system row holds the first period that has records, so it changes. Its other fields are
             // compared below.
             (_, Key::System(_)) => {}
             (Some(old), row_key) => assert_eq!(*old, value, "{case}: {row_key:?} has changed"),
-            (None, Key::Dedup(at::Dedup { key, .. })) => added.push(("record", key)),
-            (None, Key::DedupExpiry(at::DedupExpiry { key, .. })) => added.push(("expiry", key)),
+            (None, Key::KeyedResult(_)) => added.push("result"),
+            (None, Key::KeyedRefusal(_)) => added.push("refusal"),
+            (None, Key::KeyedNoOps(_)) => counts += 1,
             (None, row_key) => panic!("{case}: {row_key:?} is new"),
         }
     }
-    assert_eq!(added, [("record", KEY), ("expiry", KEY)], "{case}");
+    assert_eq!(added, ["result", "refusal"], "{case}");
     assert_eq!(
         after.iter().count(),
-        before.iter().count() + 2,
+        before.iter().count() + 2 + counts,
         "{case}: a row was deleted"
     );
-    let progress_of = |state: &MemoryView| progress(state, SpaceId::MAIN).unwrap();
+    let progress_of = |state: &MemoryView| StateProgress {
+        next_expiry_ms: None,
+        ..progress(state, SpaceId::MAIN).unwrap()
+    };
     assert_eq!(progress_of(after), progress_of(before), "{case}");
 }
 

@@ -23,6 +23,7 @@ pub use self::removal::{DeleteFile, RemovedFileRow};
 pub(crate) use self::removal::{continue_removal, remove_now};
 pub use self::sweep::{SweepFiles, is_sweep_due};
 use crate::chat::contents::{self, Content, Digest};
+use crate::engine::apply::dedup;
 pub use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
 use crate::engine::version::FILES;
@@ -187,11 +188,8 @@ impl TypedQuery for CheckUpload {
         if version < needed {
             return Err(Refusal::VersionTooLow { needed, version }.into());
         }
-        let record = match &self.idempotency_key {
-            Some(key) => read.row(at::Dedup { caller: user, key })?,
-            None => None,
-        };
-        let is_repeated = record.is_some_and(|record| record.expires_ms > self.now_ms.max(who.now_ms));
+        let key = self.idempotency_key.as_deref();
+        let is_repeated = dedup::is_recorded(read, user, key, self.now_ms.max(who.now_ms))?;
         if !is_repeated {
             // The size is 0 if it is not known yet.
             quota::after(read, who, self.now_ms.max(who.now_ms), Quota::Bytes, self.bytes.max(1))?;

@@ -106,11 +106,12 @@ pub struct StateProgress {
 pub fn progress<V: View + ?Sized>(state: &V, space: SpaceId) -> Result<StateProgress, Fatal> {
     let read = Reader { view: state, space };
     let system = read.system()?;
+    let timer_ms = read.row(at::Timers {})?.and_then(|timers| timers.next_ms);
     Ok(StateProgress {
         epoch: system.epoch,
         revision: system.revision,
         elapsed_ms: system.elapsed_ms,
         version: read.version()?,
-        next_expiry_ms: read.row(at::Timers {})?.and_then(|timers| timers.next_ms),
+        next_expiry_ms: timer_ms.into_iter().chain(system.dedup_sweep_ms()).min(),
     })
 }

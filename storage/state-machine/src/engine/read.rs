@@ -93,6 +93,12 @@ impl AuthenticatedCaller {
         self.is_admin() || self.role == UserRole::Service
     }
 
+    /// Returns whether the caller is limited to a share of what all callers use together. A caller that may name a user
+    /// without a session is trusted like root.
+    pub(crate) fn has_share(&self) -> bool {
+        self.session.is_some() && !self.may_use_bus()
+    }
+
     pub(crate) fn check_bus(&self) -> Result<(), Stop> {
         match self.may_use_bus() {
             true => Ok(()),

@@ -6,7 +6,7 @@ use crate::engine::apply::{check, dedup};
 use crate::engine::command::{Caller, EntryMeta, Envelope};
 use crate::engine::prelude::*;
 use crate::engine::rows::SystemRow;
-use crate::engine::version::{AUDIT, MODERATION};
+use crate::engine::version::{AUDIT, HASHED_KEYS, MODERATION};
 use crate::engine::view::Overlay;
 use crate::feeds::audit;
 use crate::lists::commands::Command;
@@ -60,7 +60,7 @@ fn apply_dyn(state: &mut Overlay<&dyn View>, meta: EntryMeta, mut envelope: Enve
     };
     let ticket = match &envelope.idempotency {
         None => None,
-        Some(idempotency) => match dedup::look_up(state, space, &system, &who, idempotency)? {
+        Some(idempotency) => match dedup::look_up(state, space, (&system, version), &who, idempotency)? {
             dedup::Lookup::New(ticket) => Some(ticket),
             dedup::Lookup::Refused(rejection) => {
                 return Ok(outcome(Err(rejection), false, &system, EventBatch::default()));
@@ -92,7 +92,7 @@ fn apply_dyn(state: &mut Overlay<&dyn View>, meta: EntryMeta, mut envelope: Enve
     let shared = state
         .shared_revision()
         .filter(|shared| is_receipt && *shared == system.revision);
-    let savepoint = state.savepoint();
+    let (before_command, savepoint) = (state.savepoint(), state.savepoint());
     let key = envelope.idempotency.map(|idempotency| idempotency.key);
     let now = StartState {
         rev: shared.unwrap_or(Revision(system.revision.0 + 1)),
@@ -146,9 +146,16 @@ fn apply_dyn(state: &mut Overlay<&dyn View>, meta: EntryMeta, mut envelope: Enve
         }
         (ticket, _) => ticket,
     };
+    if let Some(ticket) = ticket.as_ref().filter(|_| !changed && !keeps_clock)
+        && let Some(rejection) = ticket.count_no_op(state, space, system.elapsed_ms)?
+    {
+        state.rollback(before_command);
+        return Ok(outcome(Err(rejection), false, &system, EventBatch::default()));
+    }
+    state.release(before_command);
     let keyed = ticket.is_some();
-    if changed || keyed {
-        dedup::sweep(state, space, &mut system)?;
+    if changed || keyed || (keeps_clock && version >= HASHED_KEYS) {
+        dedup::sweep(state, space, &mut system, version)?;
     }
     if let Some(ticket) = ticket {
         let decided = match &mut result {
@@ -158,7 +165,7 @@ fn apply_dyn(state: &mut Overlay<&dyn View>, meta: EntryMeta, mut envelope: Enve
                 .expect("only commands that accept an idempotency key get here with one"),
             Err(refusal) => StoredResult::refused(refusal.clone(), version),
         };
-        dedup::store(state, space, &mut system, ticket, decided)?;
+        ticket.store(state, space, &mut system, decided)?;
     }
     if changed || keyed || keeps_clock {
         if version >= MODERATION {

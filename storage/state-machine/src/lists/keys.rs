@@ -92,6 +92,7 @@ use crate::deletion::erasure::{ErasureScanRow, PendingErasureRow};
 use crate::deletion::steps::CleanupRow;
 use crate::disk_erasure::DiskErasure as DiskErasureRow;
 use crate::enforcement::EnforcementRow;
+use crate::engine::apply::dedup::hashed::{KeyHash, KeyedNoOpsRow, KeyedRefusalRow, KeyedResultRow};
 use crate::engine::codec::Kind;
 use crate::engine::file_id::FileId;
 use crate::engine::member_names::RenamesRow;
@@ -748,7 +749,16 @@ keys! {
     /// The size and number of the user's files, for the quota.
     Usage { user: UserId } = 0x77, UsageRow = 147, User;
 
-    /// The result stored under an idempotency key. The caller is a user or root.
+    /// The result stored under an idempotency key, by the period in which it was first used. The caller is a user or root.
+    #[doc(hidden)]
+    KeyedResult { period: u64, caller: UserId, hash: KeyHash } = 256, KeyedResultRow, Nothing;
+    /// The reason why the request of a `KeyedResult` was refused.
+    #[doc(hidden)]
+    KeyedRefusal { period: u64, caller: UserId, hash: KeyHash } = 257, KeyedRefusalRow, Nothing;
+    /// How much of their share of `KeyedResult` rows a user has used in a period.
+    #[doc(hidden)]
+    KeyedNoOps { period: u64, caller: UserId } = 258, KeyedNoOpsRow, Nothing;
+    /// The result stored under an idempotency key below cluster version 7.
     Dedup<'a> { caller: UserId, key: &'a str } = 0x40, DedupRow = 27, Nothing => idempotency_record / 8;
     /// The expiry queue of `Dedup` records.
     DedupExpiry<'a> { expires_ms: u64, caller: UserId, key: &'a str } = 0x41, DedupExpiryRow = 28, Nothing;
@@ -1164,7 +1174,7 @@ macro_rules! arrays {
     )*};
 }
 
-arrays!(TokenHash, Digest, FileId, Block);
+arrays!(TokenHash, Digest, FileId, Block, KeyHash);
 
 impl<'a> KeyField<'a> for &'a str {
     fn write(&self, writer: &mut Writer) {
@@ -1590,6 +1600,11 @@ mod tests {
         assert_eq!(
             hex(Key::Dedup(at::Dedup { caller: user, key: "a" })),
             "0000000140000000000000000361"
+        );
+        let (period, caller, hash) = (7, user, KeyHash::of("a"));
+        assert_eq!(
+            hex(Key::KeyedResult(at::KeyedResult { period, caller, hash })),
+            "00000001ff0100000000000000000700000000000000038928aae63c84d87ea098564d1e03ad81"
         );
         assert_eq!(
             hex(Key::DedupExpiry(at::DedupExpiry {

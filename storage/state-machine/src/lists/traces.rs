@@ -27,7 +27,7 @@ use crate::engine::owner_index::Owner;
 use crate::engine::prelude::*;
 use crate::engine::private_events::{PrivateEvent, PrivateEventRow};
 use crate::engine::rows::{DedupRow, FeedRow};
-use crate::engine::version::{OWNERS, UNDO};
+use crate::engine::version::{HASHED_KEYS, OWNERS, UNDO};
 use crate::entity::RoomKind;
 use crate::lists::keys::{self, Key};
 use crate::lists::retained::RetainedRoomRow;
@@ -228,6 +228,7 @@ pub(crate) fn groups(version: u32) -> Vec<KeyGroup> {
         KeyGroup::all::<at::UserSignature>(),
     ]);
     groups.extend((version >= UNDO).then(KeyGroup::all::<at::RetainedRoom>));
+    groups.extend((version >= HASHED_KEYS).then(KeyGroup::all::<at::KeyedRefusal>));
     #[cfg(test)]
     groups.push(KeyGroup::all::<at::Example>());
     groups
@@ -303,6 +304,7 @@ pub(crate) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
             let is_refusal = matches!(DedupRow::from_bytes(value)?.decided, StoredResult::RefusedFor(_));
             targets.has(key.caller) || (is_refusal && targets.occur_in(value))
         }
+        Key::KeyedRefusal(key) => targets.has(key.caller) || targets.occur_in(value),
         Key::Audit(_) => targets.occur_in(value),
         #[cfg(test)]
         Key::Example(key) => targets.has(key.user),
@@ -374,7 +376,8 @@ pub(crate) fn remove<V: View>(
                 erase(user);
             }
         })?,
-        Key::Dedup(key) => dedup::forget(context, key, &decode_unrestricted(value)?),
+        Key::Dedup(key) => dedup::plain::forget(context, key, &decode_unrestricted(value)?),
+        Key::KeyedRefusal(key) => dedup::hashed::forget_refusal(context, key),
         Key::Audit(key) => context.delete_invisible(key),
         #[cfg(test)]
         Key::Example(key) => context.delete_invisible(key),

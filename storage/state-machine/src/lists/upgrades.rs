@@ -3,13 +3,14 @@
 use crate::accounts::former_accounts;
 use crate::chat::push;
 use crate::deletion::erasure;
-use crate::engine::apply::VersionRaised;
+use crate::engine::apply::{VersionRaised, dedup};
 use crate::engine::codec;
 use crate::engine::command::{Caller, Envelope};
 use crate::engine::prelude::*;
 use crate::engine::rows::{JournalStartRow, VersionRow};
 use crate::engine::version::{
-    DEVICE_OPTIONS, FORMER_ACCOUNTS, JOURNAL, KIND_INDEX, LOCKS_SESSIONS_EDITS, OWNERS, POLICY, STAYS, VERSION_FIRST,
+    DEVICE_OPTIONS, FORMER_ACCOUNTS, HASHED_KEYS, JOURNAL, KIND_INDEX, LOCKS_SESSIONS_EDITS, OWNERS, POLICY, STAYS,
+    VERSION_FIRST,
 };
 use crate::feeds::audit::Note;
 use crate::feeds::changes;
@@ -69,6 +70,11 @@ impl Rules for RaiseVersion {
             migration::begin(context);
             former_accounts::ensure_key(context)?;
             erasure::restart_scan(context)?;
+        }
+        // The key of this command is still recorded in the old way.
+        if version < HASHED_KEYS && to >= HASHED_KEYS && (context.system.dedup_records > 0 || context.key.is_some()) {
+            dedup::hashed::schedule_sweep(&mut context.system);
+            context.persist_clock();
         }
         context.put_invisible(at::Version {}, &VersionRow { version: to });
         Ok(Applied::new(VersionRaised { version: to }))

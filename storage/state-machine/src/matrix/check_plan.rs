@@ -5,6 +5,7 @@ use crate::access::roles::RoomAccess;
 use crate::accounts::blocks;
 use crate::chat::checks::{Check, applying};
 use crate::chat::{messages, posting};
+use crate::engine::apply::dedup;
 use crate::engine::prelude::*;
 use crate::matrix::SendEvent;
 use crate::names;
@@ -46,10 +47,7 @@ impl TypedQuery for PlanChecks {
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Option<CheckPlan>, Stop> {
         let (sender, now_ms) = (who.id, self.now_ms.max(who.now_ms));
-        let record = match &self.idempotency_key {
-            Some(key) => read.row(at::Dedup { caller: sender, key })?,
-            None => None,
-        };
+        let key = self.idempotency_key.as_deref();
         // An admin is a plain user of the Matrix API.
         let plain = self
             .event
@@ -57,7 +55,7 @@ impl TypedQuery for PlanChecks {
             .map(|_| crate::matrix::caller(read, who))
             .transpose()?;
         let who = plain.as_ref().unwrap_or(who);
-        if who.may_use_bus() || record.is_some_and(|record| record.expires_ms > now_ms + RECORD_MARGIN_MS) {
+        if who.may_use_bus() || dedup::is_recorded(read, sender, key, now_ms + RECORD_MARGIN_MS)? {
             return Ok(None);
         }
         if let Some(event) = &self.event {

@@ -125,6 +125,9 @@ pub(crate) fn check(world: &World) {
             Key::Content(_) => any!(Key::File(_)),
             Key::Dedup(it) => any!(Key::DedupExpiry(end) if (end.caller, end.key) == (it.caller, it.key)),
             Key::DedupExpiry(at::DedupExpiry { caller, key, .. }) => has(Key::Dedup(at::Dedup { caller, key })),
+            Key::KeyedRefusal(at::KeyedRefusal { period, caller, hash }) => {
+                has(Key::KeyedResult(at::KeyedResult { period, caller, hash })) || any!(Key::ErasureScan(_))
+            }
             Key::Waiter(it) => any!(Key::HomeWaiter(home) if (home.lock, home.since) == (it.lock, it.since)),
             Key::HomeWaiter(at::HomeWaiter { lock, since, .. }) => has(Key::Waiter(at::Waiter { lock, since })),
             _ => true,

@@ -1,6 +1,7 @@
 //! Tests properties that hold for every history. A failing history is shrunk and printed, and its seed is saved in
 //! `tests/proptest-regressions`, so that later runs repeat it.
 
+mod idempotency;
 mod room_list;
 mod stays;
 mod unread;

@@ -5,6 +5,7 @@
 //! state, so a new leader continues where the previous one stopped.
 
 use crate::chat::rooms::retained;
+use crate::engine::apply::dedup;
 use crate::engine::owner_index::{self, OwnedRows, Owner};
 use crate::engine::prelude::*;
 use crate::engine::version::{ERASURE, OWNERS};
@@ -89,6 +90,7 @@ fn begin<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
         let key = at::PendingErasure::decode(&key)?;
         context.delete_invisible(key);
         users.push(key.user);
+        dedup::hashed::forget_caller(context, key.user)?;
         if context.version >= OWNERS {
             let records = KeyGroup::of::<at::Dedup>(key.user).range(context.space).start;
             owner_index::add(context.state, context.space, &records, &[Owner::user(key.user)]);

@@ -3,21 +3,22 @@
 //! rebuilt from the repeated command, which equals the first one if the fingerprints match.
 //!
 //! Some failures are not recorded: invalid requests, unknown callers, and this module's own refusals.
+//!
+//! New records are [`hashed`] from cluster version 7 on. The [`plain`] records of earlier versions hold until they expire.
 
-use super::Context;
+pub(crate) mod hashed;
+pub(crate) mod plain;
+
+use self::hashed::KeyHash;
 use super::rules::ReplayContext;
 use crate::engine::command::Idempotency;
-use crate::engine::owner_index;
-use crate::engine::read::AuthenticatedCaller;
-use crate::engine::read::Reader;
-use crate::engine::rejection::{Code, Fatal, Rejection, split_fatal};
-use crate::engine::rows::{DedupExpiryRow, DedupRow, Row, SystemRow};
-use crate::engine::version::OWNERS;
+use crate::engine::read::{AuthenticatedCaller, Reader};
+use crate::engine::rejection::{Fatal, Rejection, split_fatal};
+use crate::engine::rows::SystemRow;
+use crate::engine::version::HASHED_KEYS;
 use crate::engine::view::{Overlay, View};
 use crate::ids::{SpaceId, UserId};
-use crate::limits::{DEDUP_RECORDS_MAX, DEDUP_SWEPT_MAX, DEDUP_TTL_MS};
 use crate::lists::commands::Command;
-use crate::lists::keys::{KeyGroup, RowKey, at};
 use crate::lists::refusals::Refusal;
 use crate::lists::responses::{Response, StoredResult};
 
@@ -27,55 +28,63 @@ pub(crate) enum Lookup {
     New(NewKey),
     /// The key was used before, with this result.
     Replay(StoredResult),
-    /// The key was used for a different request, or the table is full.
+    /// The key was used for a different request, or the table of plain records is full.
     Refused(Rejection),
 }
 
 /// The data needed to record a result under a new key.
-pub(crate) struct NewKey {
-    caller: UserId,
-    key: String,
-    fingerprint: u128,
-    /// The expiry time of an old record under this key that has expired but has not been deleted yet.
-    replaces_ms: Option<u64>,
+pub(crate) enum NewKey {
+    Plain(plain::NewRecord),
+    Hashed(hashed::NewRecord),
 }
 
 /// Looks up the caller's key at the time in `system`.
 pub(crate) fn look_up<V: View>(
     state: &Overlay<V>,
     space: SpaceId,
-    system: &SystemRow,
+    (system, version): (&SystemRow, u32),
     who: &AuthenticatedCaller,
-    idempotency: &Idempotency,
+    Idempotency { key, fingerprint }: &Idempotency,
 ) -> Result<Lookup, Fatal> {
-    let key = at::Dedup {
-        caller: who.id,
-        key: &idempotency.key,
-    }
-    .encode(space);
-    let record = state
-        .get_once(&key)?
-        .map(|bytes| DedupRow::from_bytes(&bytes))
-        .transpose()?;
-    if let Some(record) = &record
-        && record.expires_ms > system.elapsed_ms
-    {
-        if record.fingerprint != idempotency.fingerprint {
-            return Ok(Lookup::Refused(Refusal::KeyUsed.into()));
+    let repeat = |is_same: bool, decided: StoredResult| match is_same {
+        true => Lookup::Replay(decided),
+        false => Lookup::Refused(Refusal::KeyUsed.into()),
+    };
+    let get = |key: &[u8]| state.get_once(key);
+    let mut expired_ms = None;
+    if let Some(record) = plain::find(get, space, system, who.id, key)? {
+        if record.expires_ms > system.elapsed_ms {
+            return Ok(repeat(record.fingerprint == *fingerprint, record.decided));
         }
-        return Ok(Lookup::Replay(record.decided.clone()));
+        expired_ms = Some(record.expires_ms);
     }
-    let sweepable = system.dedup_oldest_ms.is_some_and(|oldest| oldest <= system.elapsed_ms);
-    if system.dedup_records >= DEDUP_RECORDS_MAX && record.is_none() && !sweepable {
-        let detail = "too many idempotency keys were used in the last 24 hours";
-        return Ok(Lookup::Refused(Rejection::new(Code::RateLimited, detail)));
+    if version < HASHED_KEYS {
+        return Ok(
+            match plain::NewRecord::new(system, who.id, key, *fingerprint, expired_ms) {
+                Ok(record) => Lookup::New(NewKey::Plain(record)),
+                Err(full) => Lookup::Refused(full),
+            },
+        );
     }
-    Ok(Lookup::New(NewKey {
-        caller: who.id,
-        key: idempotency.key.clone(),
-        fingerprint: idempotency.fingerprint,
-        replaces_ms: record.map(|record| record.expires_ms),
-    }))
+    let hash = KeyHash::of(key);
+    Ok(match hashed::find(get, space, system, who.id, hash)? {
+        Some(record) => repeat(record.has_fingerprint(*fingerprint), record.result(state, space)?),
+        None => Lookup::New(NewKey::Hashed(hashed::NewRecord::new(who, hash, *fingerprint))),
+    })
+}
+
+/// Returns whether the caller's key has a record that still holds at `at_ms`, on the replicated clock.
+pub(crate) fn is_recorded<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    caller: UserId,
+    key: Option<&str>,
+    at_ms: u64,
+) -> Result<bool, Fatal> {
+    let Some(key) = key else { return Ok(false) };
+    let (get, system) = (|key: &[u8]| read.view.get(key), read.system()?);
+    let hashed = hashed::find(get, read.space, &system, caller, KeyHash::of(key))?;
+    Ok(hashed.is_some_and(|record| record.expires_ms() > at_ms)
+        || plain::find(get, read.space, &system, caller, key)?.is_some_and(|record| record.expires_ms > at_ms))
 }
 
 /// Rebuilds the response for a command that is repeated with the same key.
@@ -91,6 +100,35 @@ pub(crate) fn replay<V: View>(
     }
 }
 
+impl NewKey {
+    /// Counts a request that stores nothing but its record. Returns a refusal if the caller's share of those is used up.
+    pub(crate) fn count_no_op<V: View>(
+        &self,
+        state: &mut Overlay<V>,
+        space: SpaceId,
+        now_ms: u64,
+    ) -> Result<Option<Rejection>, Fatal> {
+        match self {
+            Self::Plain(_) => Ok(None),
+            Self::Hashed(record) => record.count_no_op(state, space, now_ms),
+        }
+    }
+
+    pub(crate) fn store<V: View>(
+        self,
+        state: &mut Overlay<V>,
+        space: SpaceId,
+        system: &mut SystemRow,
+        decided: StoredResult,
+    ) -> Result<(), Fatal> {
+        match self {
+            Self::Plain(record) => record.store(state, space, system, decided)?,
+            Self::Hashed(record) => record.store(state, space, system, decided),
+        }
+        Ok(())
+    }
+}
+
 /// Replaces the provisional result `open` in an idempotency record with the final result. Does nothing if the record is
 /// gone or holds a different result.
 pub(crate) fn finalize_result<V: View>(
@@ -101,231 +139,31 @@ pub(crate) fn finalize_result<V: View>(
     open: &StoredResult,
     decided: StoredResult,
 ) -> Result<(), Fatal> {
-    let row_key = at::Dedup { caller, key }.encode(space);
-    let record = state.get_once(&row_key)?.map(|bytes| DedupRow::from_bytes(&bytes));
-    if let Some(record) = record.transpose()?
-        && record.decided == *open
-    {
-        put(state, space, at::Dedup { caller, key }, &DedupRow { decided, ..record })?;
+    let system = Reader { view: &*state, space }.system()?;
+    match hashed::find(|key| state.get_once(key), space, &system, caller, KeyHash::of(key))? {
+        Some(record) => record.finalize(state, space, open, decided),
+        None => plain::finalize(state, space, caller, key, open, decided)?,
     }
     Ok(())
 }
 
-fn put<V: View>(state: &mut Overlay<V>, space: SpaceId, key: at::Dedup<'_>, row: &DedupRow) -> Result<(), Fatal> {
-    let (encoded, owners) = (key.encode(space), key.owners(row));
-    if !owners.is_empty() && (Reader { view: &*state, space }).version()? >= OWNERS {
-        owner_index::add(state, space, &encoded, &owners);
-    }
-    state.put(encoded, row.to_bytes());
-    Ok(())
-}
-
-/// Deletes a record before it expires.
-pub(crate) fn forget<V: View>(context: &mut Context<'_, V>, record: at::Dedup<'_>, row: &DedupRow) {
-    let (at::Dedup { caller, key }, expires_ms) = (record, row.expires_ms);
-    context.delete_invisible(record);
-    context.delete_invisible(at::DedupExpiry {
-        expires_ms,
-        caller,
-        key,
-    });
-    context.system.dedup_records -= 1;
-    // This stores the changed count.
-    context.persist_clock();
-}
-
-/// Deletes a bounded number of expired records. Skips the scan if none has expired.
-pub(crate) fn sweep<V: View>(state: &mut Overlay<V>, space: SpaceId, system: &mut SystemRow) -> Result<(), Fatal> {
-    let Some(oldest_ms) = system.dedup_oldest_ms.filter(|oldest| *oldest <= system.elapsed_ms) else {
-        return Ok(());
-    };
-    // Start at the oldest record, because the range before it is full of tombstones.
-    let from = at::DedupExpiry {
-        expires_ms: oldest_ms,
-        caller: UserId::ROOT,
-        key: "",
-    }
-    .encode(space);
-    let to = KeyGroup::all::<at::DedupExpiry>().range(space).end;
-    let queue = state.scan(&from, &to, false, DEDUP_SWEPT_MAX + 1)?;
-    system.dedup_oldest_ms = None;
-    for (n, (row_key, _)) in queue.into_iter().enumerate() {
-        let at::DedupExpiry {
-            expires_ms,
-            caller,
-            key,
-        } = RowKey::decode(&row_key)?;
-        if expires_ms > system.elapsed_ms || n == DEDUP_SWEPT_MAX {
-            system.dedup_oldest_ms = Some(expires_ms);
-            break;
-        }
-        state.delete(at::Dedup { caller, key }.encode(space));
-        state.delete(row_key);
-        system.dedup_records -= 1;
-    }
-    Ok(())
-}
-
-/// Writes the record and adds it to the end of the expiry queue. It sorts last because the clock never goes back.
-pub(crate) fn store<V: View>(
+/// Deletes expired records, at a bounded cost.
+pub(crate) fn sweep<V: View>(
     state: &mut Overlay<V>,
     space: SpaceId,
     system: &mut SystemRow,
-    ticket: NewKey,
-    decided: StoredResult,
+    version: u32,
 ) -> Result<(), Fatal> {
-    let NewKey {
-        caller,
-        key,
-        fingerprint,
-        replaces_ms,
-    } = ticket;
-
-    if let Some(expires_ms) = replaces_ms {
-        // Delete the old record's entry in the expiry queue only if it still exists. This command may already have
-        // swept it and lowered the count of records.
-        let row_key = at::DedupExpiry {
-            expires_ms,
-            caller,
-            key: &key,
-        }
-        .encode(space);
-        if state.get_once(&row_key)?.is_some() {
-            state.delete(row_key);
-            system.dedup_records -= 1;
-        }
+    if version < HASHED_KEYS {
+        return plain::sweep(state, space, system);
     }
-    let expires_ms = system.elapsed_ms.saturating_add(DEDUP_TTL_MS);
-    let row = DedupRow {
-        fingerprint,
-        expires_ms,
-        decided,
-    };
-    put(state, space, at::Dedup { caller, key: &key }, &row)?;
-    state.put(
-        at::DedupExpiry {
-            expires_ms,
-            caller,
-            key: &key,
-        }
-        .encode(space),
-        DedupExpiryRow {}.to_bytes(),
-    );
-    system.dedup_records += 1;
-    system.dedup_oldest_ms.get_or_insert(expires_ms);
+    if system
+        .dedup_sweep_ms()
+        .is_some_and(|due_ms| due_ms <= system.elapsed_ms)
+    {
+        // No plain record was made after the end of the first period, so they have all expired.
+        plain::delete_all(state, space, system);
+        hashed::sweep(state, space, system)?;
+    }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::deletion::users::DeleteUser;
-    use crate::engine::command::{Caller, Conditions, EntryMeta, Envelope};
-    use crate::engine::memory::Memory;
-    use crate::engine::read::Reader;
-    use crate::lists::keys::Key;
-
-    fn keyed(key: &str) -> Envelope {
-        Envelope {
-            space: SpaceId::MAIN,
-            caller: Caller::Root,
-            request_id: String::new(),
-            idempotency: Some(Idempotency {
-                key: key.to_owned(),
-                fingerprint: 0,
-            }),
-            conditions: Conditions::default(),
-            // This command is refused, and the refusal is recorded.
-            command: DeleteUser {
-                user: "nobody".to_owned(),
-            }
-            .into(),
-        }
-    }
-
-    fn apply(memory: &mut Memory, elapsed_ms: u64, key: &str) -> super::super::Outcome {
-        let mut state = Overlay::new(memory.snapshot());
-        let outcome = super::super::apply(&mut state, EntryMeta { elapsed_ms, wall_ms: 0 }, keyed(key)).unwrap();
-        let changes = state.into_changes();
-        memory.write(changes);
-        outcome
-    }
-
-    fn system(memory: &Memory) -> SystemRow {
-        Reader {
-            view: memory,
-            space: SpaceId::MAIN,
-        }
-        .system()
-        .unwrap()
-    }
-
-    /// The counters match what a scan finds while keys are added, expire and are reused, often in the same millisecond.
-    #[test]
-    fn counters_match_a_scan() {
-        let mut memory = Memory::new();
-        // A linear congruential generator is random enough here.
-        let mut random = 1u64;
-        let mut next = |bound: u64| {
-            random = random
-                .wrapping_mul(6_364_136_223_846_793_005)
-                .wrapping_add(1_442_695_040_888_963_407);
-            (random >> 33) % bound
-        };
-        let (mut elapsed_ms, mut swept, mut renewed) = (0, false, false);
-        for _ in 0..2000 {
-            match next(20) {
-                0 => elapsed_ms += DEDUP_TTL_MS / 2,
-                1..5 => elapsed_ms += next(2) * 1000,
-                _ => {}
-            }
-            let before = system(&memory).dedup_records;
-            let outcome = apply(&mut memory, elapsed_ms, &next(40).to_string());
-            let system = system(&memory);
-            swept |= system.dedup_records < before;
-            renewed |= !outcome.replayed && system.dedup_records == before;
-
-            let mut records = 0;
-            let mut queue = Vec::new();
-            for (key, _) in memory.snapshot().iter() {
-                match Key::decode(key).unwrap().1 {
-                    Key::Dedup(at::Dedup { .. }) => records += 1,
-                    Key::DedupExpiry(at::DedupExpiry { expires_ms, .. }) => queue.push(expires_ms),
-                    _ => {}
-                }
-            }
-            assert_eq!(
-                (system.dedup_records, system.dedup_records),
-                (records, queue.len() as u64)
-            );
-            assert!(
-                system.dedup_oldest_ms.is_some_and(|oldest| oldest <= queue[0]),
-                "{system:?} {queue:?}"
-            );
-        }
-        assert!(swept && renewed, "the test must cover a sweep and a reused key");
-    }
-
-    #[test]
-    fn a_full_table_refuses_new_keys_until_something_expires() {
-        let mut memory = Memory::new();
-        apply(&mut memory, 0, "old");
-        let mut full = system(&memory);
-        full.dedup_records = DEDUP_RECORDS_MAX;
-        memory.write(vec![crate::engine::view::Change::Put {
-            key: at::System {}.encode(SpaceId::MAIN),
-            value: full.to_bytes(),
-        }]);
-        let before = memory.clone();
-        let refused = apply(&mut memory, 1, "new");
-        assert_eq!(refused.response.unwrap_err().code, Code::RateLimited);
-        assert!(memory == before);
-        // Even while the table is full, a recorded key is replayed. When that key expires, there is room for a new one.
-        assert!(apply(&mut memory, DEDUP_TTL_MS - 1, "old").replayed);
-        assert!(memory == before);
-        let outcome = apply(&mut memory, DEDUP_TTL_MS, "new");
-        assert_eq!(outcome.response.unwrap_err().code, Code::NotFound);
-        assert_eq!(system(&memory).dedup_records, DEDUP_RECORDS_MAX);
-        assert!(apply(&mut memory, DEDUP_TTL_MS, "new").replayed);
-    }
 }

@@ -4,6 +4,7 @@
 use super::*;
 use crate::accounts::sessions::row::{SessionRow, UserSessionRow};
 use crate::bus::locks::rows::{HolderRow, LockNameRow, LockRow, NodeWaiterRow, WaiterRow};
+use crate::engine::apply::dedup::hashed::{KeyedNoOpsRow, KeyedRefusalRow, KeyedResultRow};
 use crate::engine::apply::{
     Deleted, Joined, LockHeld, LockWaiting, Outcome, Response, Sent, SentBatch, SessionCreated, Swept, VersionRaised,
 };
@@ -208,6 +209,7 @@ fn rows() {
             next_room: RoomId(5),
             dedup_records: 6,
             dedup_oldest_ms: Some(7),
+            dedup_first_period: Since(None),
         },
         "10010102fb2c010405060107",
     );
@@ -335,6 +337,16 @@ fn rows() {
         "1a010501",
     );
     golden(DedupExpiryRow {}, "1c01");
+    golden(
+        KeyedResultRow {
+            fingerprint: [1, 2, 3, 4, 5, 6, 7, 8],
+            offset_ms: 9,
+            result: Some(StoredResult::Deleted),
+        },
+        "0e0701000102030405060708090105",
+    );
+    golden(KeyedRefusalRow(Refusal::NoSession), "0e07010101");
+    golden(KeyedNoOpsRow(3), "0e07010203");
     golden(
         MessageRevisionRow {
             number: 1,
