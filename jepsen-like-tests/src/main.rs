@@ -256,7 +256,7 @@ async fn run_settings(
     let cluster = if needs_self_repair(&settings.nemeses) {
         self_repair::configure(options, &settings.nemeses).start().await?
     } else {
-        options.for_faults(isolation).named_peers().start().await?
+        options.for_faults(isolation).named_peers().backup_key().start().await?
     };
     let parts = Parts {
         cluster: Arc::new(cluster),

@@ -41,6 +41,7 @@ pub struct Options {
     tls: bool,
     receiver: bool,
     accounts: bool,
+    backup_key: bool,
     hold_points: bool,
 }
 
@@ -62,6 +63,7 @@ impl Cluster {
             tls: false,
             receiver: false,
             accounts: false,
+            backup_key: false,
             hold_points: true,
         }
     }
@@ -83,6 +85,12 @@ impl Options {
     /// Adds arguments to every `quorate serve`. `{id}` is replaced with the node's id.
     pub fn serve_args(mut self, args: &[&str]) -> Self {
         self.serve_args.extend(args.iter().map(|arg| (*arg).to_owned()));
+        self
+    }
+
+    /// Gives all nodes a key for scheduled backups.
+    pub fn backup_key(mut self) -> Self {
+        self.backup_key = true;
         self
     }
 
@@ -226,6 +234,11 @@ impl Options {
             false => None,
         };
         let accounts = self.accounts.then(|| Accounts::new(folder.path(), &mut serve_args));
+        if self.backup_key {
+            let key = folder.path().join("backup-key");
+            std::fs::write(&key, "5a".repeat(32))?;
+            serve_args.extend(["--backup-key-file".to_owned(), key.display().to_string()]);
+        }
         let names = (self.named_peers && !self.tls).then(|| FakeNameServer::install(folder.path()));
         let authority = certificates.as_ref().map(Certificates::ca_file);
         let cluster = Cluster {

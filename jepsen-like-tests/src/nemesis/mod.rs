@@ -76,6 +76,16 @@ pub trait Fault: Send + Sync {
         Ok(())
     }
 
+    /// Creates data that the fault must not harm. A run calls it only if it has no other fault, which might.
+    async fn prepare_alone(&self, _cluster: &Cluster) -> Result<()> {
+        Ok(())
+    }
+
+    /// Checks the data of [`Self::prepare_alone`] at the end of the run.
+    async fn check_alone(&self, _cluster: &Cluster) -> Result<()> {
+        Ok(())
+    }
+
     /// Injects the fault, using `rng` for all random choices. Returns `None` if other active faults rule it out at the
     /// moment: a majority must remain able to recover, and acknowledged data must stay on a majority of disks.
     async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<ActiveFault>>;
@@ -104,7 +114,7 @@ pub fn all() -> Vec<Box<dyn Fault>> {
         Box::new(disk_error::DeadDisk),
         Box::new(hung_disk::HungDisk),
         Box::new(disk_full::DiskFull),
-        Box::new(clock_jump::ClockJump),
+        Box::new(clock_jump::ClockJump::default()),
         Box::new(slow_names::SlowNames),
         Box::new(damage::BitFlip),
         Box::new(damage::Truncate),

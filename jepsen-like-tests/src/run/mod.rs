@@ -90,6 +90,11 @@ pub async fn run(settings: &Settings, mut parts: Parts, stop: watch::Receiver<bo
         let prepared = workload.prepare(&stage).await;
         prepared.with_context(|| format!("preparing {}", workload.name()))?;
     }
+    let alone = faults.first().filter(|_| faults.len() == 1).cloned();
+    if let Some(fault) = &alone {
+        let prepared = fault.prepare_alone(&parts.cluster).await;
+        prepared.with_context(|| format!("preparing {}", fault.kind()))?;
+    }
     let kinds: Vec<String> = faults.iter().map(|fault| fault.kind().to_owned()).collect();
     let broken = work(settings, &stage, &parts, faults, &board, stop.clone(), &mut found).await;
     if *stop.borrow() {
@@ -121,6 +126,11 @@ pub async fn run(settings: &Settings, mut parts: Parts, stop: watch::Receiver<bo
                 .failures
                 .push(format!("{} could not be drained: {error:#}", workload.name()));
         }
+    }
+    if let Some(fault) = alone
+        && let Err(error) = fault.check_alone(&parts.cluster).await
+    {
+        found.failures.push(format!("after {}: {error:#}", fault.kind()));
     }
     let ends = (parts.unexpected_exits)(&parts.cluster);
     found.failures.extend(ends);

@@ -6,6 +6,8 @@
 pub mod address_change;
 pub mod admin;
 pub(crate) mod builds;
+pub(crate) mod clock_jumps;
+mod confirmed_time;
 mod doctor;
 pub(crate) mod enforcement;
 pub mod failover;

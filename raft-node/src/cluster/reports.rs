@@ -197,6 +197,7 @@ pub(crate) async fn collect_reports_regularly<S: StateStore>(core: Arc<NodeCore<
             core.reports.retain(is_member);
             core.time.retain(is_member);
             core.time.warn_of_wrong_clocks();
+            core.observe_time();
             for member in members.values() {
                 resolver::SYSTEM.refresh_if_due(&member.peer_addr);
             }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use quorate_state_machine::planted::{Bug, is_planted};
 use tokio::time::Instant;
 
+use super::clock_jumps::ClockJumps;
 use crate::clock::WallClock;
 
 /// A clock counts as wrong if it differs from the cluster's time by more than this.
@@ -23,6 +24,7 @@ pub(crate) struct ClusterTime {
     own: WallClock,
     /// The lock is held only for a look-up, never across an await.
     known: Mutex<Readings>,
+    pub(crate) jumps: ClockJumps,
 }
 
 #[derive(Default)]
@@ -38,6 +40,7 @@ impl ClusterTime {
         Self {
             own,
             known: Mutex::default(),
+            jumps: ClockJumps::default(),
         }
     }
 

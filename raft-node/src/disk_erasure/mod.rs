@@ -63,6 +63,7 @@ impl Eraser {
             core.erasure.finish(Finished { request, installed });
         }
         core.erasure.wait_max.get_or_init(|| schedule::wait_max(within));
+        core.time.jumps.limit_wait(schedule::wait_max(within));
         let exiting = CancellationToken::new();
         let eraser = Arc::new(Self {
             core: core.clone(),
@@ -140,6 +141,6 @@ impl<S: StateStore> NodeCore<S> {
 
     pub(crate) fn erasure_age(&self, request: &DiskErasure) -> Duration {
         let elapsed_ms = self.applied.borrow().estimated_ms();
-        Duration::from_millis(request.age_ms(elapsed_ms, (self.wall)()))
+        Duration::from_millis(request.age_ms(elapsed_ms, self.lasting_time_ms()))
     }
 }

@@ -29,6 +29,7 @@ impl Eraser {
             if applied.version < DISK_ERASURE || !self.core.leads() {
                 continue;
             }
+            self.core.confirm_time().await;
             let Some(purged_in) = self.expire_deletions().await else {
                 return;
             };

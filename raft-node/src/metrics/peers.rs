@@ -1,5 +1,5 @@
-//! Metrics about this node's peers: which are barred from the cluster, how far this node's clock is from theirs, and
-//! how many of their host names do not resolve.
+//! Metrics about this node's peers: which are barred from the cluster, how far this node's clock is from theirs,
+//! whether their common time has jumped, and how many of their host names do not resolve.
 
 use prometheus::{Gauge, IntGauge, IntGaugeVec, Registry};
 use quorate_storage::state::StateStore;
@@ -10,6 +10,8 @@ use crate::node::NodeCore;
 pub(crate) struct PeerGauges {
     refused: IntGaugeVec,
     clock_offset: Gauge,
+    clock_jump: Gauge,
+    clock_jump_wait: Gauge,
     unresolved: IntGauge,
     is_replica: IntGauge,
     /// The ids of the peers for which the `refused` gauge currently has a series.
@@ -27,6 +29,14 @@ impl PeerGauges {
             clock_offset: registry.add(Gauge::new(
                 "quorate_clock_offset_seconds",
                 "How far this machine's clock is ahead of the median of all nodes' clocks.",
+            )?)?,
+            clock_jump: registry.add(Gauge::new(
+                "quorate_clock_jump_seconds",
+                "How far the cluster's time has jumped forward, until the jump has lasted long enough to count.",
+            )?)?,
+            clock_jump_wait: registry.add(Gauge::new(
+                "quorate_clock_jump_wait_seconds",
+                "The time until that jump counts for undo, erasures and the removal of old backups.",
             )?)?,
             unresolved: registry.gauge(
                 "quorate_peer_names_unresolved",
@@ -55,6 +65,9 @@ impl PeerGauges {
         }
         self.is_replica.set(core.book.is_replica(core.book.id).into());
         self.clock_offset.set(core.time.offset_ms() as f64 / 1000.0);
+        let (jump_ms, wait) = core.unconfirmed_jump().unwrap_or_default();
+        self.clock_jump.set(jump_ms as f64 / 1000.0);
+        self.clock_jump_wait.set(wait.as_secs_f64());
         let unresolved = core.unresolved_names().len();
         self.unresolved.set(i64::try_from(unresolved).unwrap_or(i64::MAX));
     }

@@ -93,7 +93,7 @@ impl Rules for EraseDisks {
             previous: before.requested,
             is_scheduled: self.is_scheduled,
             elapsed_ms: context.now_ms(),
-            wall_ms: context.wall_ms,
+            wall_ms: context.wall_times()?.later_ms,
             ..before
         };
         context.put(at::DiskErasure {}, &row);
@@ -149,7 +149,8 @@ impl Rules for PrepareDiskErasure {
         }
         let exported_to = audit::first_unexported(&context.read())?.map_or(self.request, |rev| rev.min(self.request));
         let erases_audit = context.version >= AUDIT_ERASURE;
-        if erases_audit && exported_to < self.request && row.age_ms(context.now_ms(), context.wall_ms) < AUDIT_WAIT_MS {
+        let age_ms = row.age_ms(context.now_ms(), context.wall_times()?.earlier_ms);
+        if erases_audit && exported_to < self.request && age_ms < AUDIT_WAIT_MS {
             return Ok(Applied::new(Swept { more: false }));
         }
         let (before, (request, passed)) = (row, row.passed.0);

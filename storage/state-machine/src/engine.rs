@@ -27,5 +27,7 @@ pub(crate) mod streaming;
 pub(crate) mod tag;
 pub mod version;
 pub mod view;
+#[doc(hidden)]
+pub mod wall_clock;
 
 pub use crate::lists::{keys, new_epoch};

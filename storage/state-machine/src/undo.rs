@@ -97,7 +97,7 @@ fn enqueue<V: View>(context: &mut Context<'_, V>, subject: Subject) -> Result<Op
         subject,
         by: context.caller.id,
         elapsed_ms: context.now_ms(),
-        wall_ms: context.wall_ms,
+        wall_ms: context.wall_times()?.later_ms,
     };
     context.put_invisible(at::Deletion { rev: context.rev }, &row);
     Ok(Some(context.rev))
@@ -223,6 +223,7 @@ impl ExpireDeletions {
     ) -> Result<UndoRow, Fatal> {
         let mut undo = current(read.view, read.space)?;
         undo.within_ms_max = self.within_ms_max;
+        let wall_ms = read.wall_times(elapsed_ms, wall_ms)?.earlier_ms;
         let [from, to] = [undo.expired.0 + 1, u64::MAX].map(|rev| at::Deletion { rev: Revision(rev) });
         for (key, row) in read.rows(from..to, false, limit)? {
             let age_ms = elapsed_ms

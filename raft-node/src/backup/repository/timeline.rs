@@ -9,6 +9,17 @@ pub use super::base::Base;
 use super::segment::Segment;
 use super::{Head, Repository};
 
+/// A time that is further ahead of a later one was taken from a wrong clock.
+pub(crate) const AHEAD_MS_MAX: u64 = 300_000;
+
+/// Returns the time that a log has reached, if a record with `later_ms` follows those up to `earlier_ms`.
+fn advance(earlier_ms: u64, later_ms: u64) -> u64 {
+    match earlier_ms.saturating_sub(later_ms) > AHEAD_MS_MAX {
+        true => later_ms,
+        false => earlier_ms.max(later_ms),
+    }
+}
+
 /// The point that a restore goes to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Until {
@@ -40,6 +51,8 @@ pub struct Chain {
     pub last_index: u64,
     /// The newest time that the chain can restore.
     pub complete_ms: u64,
+    /// The time at the end of the chain. It is earlier than `complete_ms` if the clock was set back.
+    pub(crate) end_ms: u64,
 }
 
 impl Chain {
@@ -76,11 +89,15 @@ impl Repository {
 impl Timeline {
     pub fn chain(&self, base: Base) -> Chain {
         let (mut segments, mut last_index, mut complete_ms) = (Vec::new(), base.index, base.taken_ms);
+        let mut end_ms = base.taken_ms;
         for segment in &self.segments {
             if segment.first > last_index + 1 {
                 break;
             }
             complete_ms = complete_ms.max(segment.complete_ms);
+            if segment.last >= last_index {
+                end_ms = advance(end_ms, segment.complete_ms);
+            }
             if segment.last > last_index {
                 last_index = segment.last;
                 segments.push(*segment);
@@ -92,6 +109,9 @@ impl Timeline {
             segments,
             last_index,
             complete_ms: complete_ms.max(head.map_or(0, |head| head.complete_ms)),
+            end_ms: head
+                .filter(|head| head.index == last_index)
+                .map_or(end_ms, |head| advance(end_ms, head.complete_ms)),
         }
     }
 
@@ -113,7 +133,14 @@ impl Timeline {
             let chain = self.chain(*base);
             let joined = spans.pop_if(|_| last_index >= Some(base.index));
             let from = joined.map_or(base.taken_ms, |span| base.taken_ms.min(*span.start()));
-            spans.push(from..=chain.complete_ms);
+            // A chain that ends before it begins ends with a clock that was behind.
+            spans.push(
+                from..=if chain.end_ms >= from {
+                    chain.end_ms
+                } else {
+                    chain.complete_ms
+                },
+            );
             last_index = Some(chain.last_index);
         }
         spans
@@ -188,6 +215,25 @@ mod tests {
         ] {
             assert_eq!(bases_for(&timeline, Until::Time(ms)), bases, "{ms}");
         }
+    }
+
+    #[test]
+    fn a_time_from_a_wrong_clock_does_not_outlast_its_correction() {
+        const FUTURE: u64 = 172_800_000;
+        let mut written = timeline(&[2, 7], &[(1, 4), (5, 6), (7, 9)], Some((9, 500)));
+        written.segments[1].complete_ms = FUTURE;
+        assert_eq!(written.spans(), [20..=500]);
+        written.bases[1].taken_ms = FUTURE;
+        assert_eq!(written.spans(), [20..=500]);
+
+        let mut idle = timeline(&[4, 4], &[(1, 4)], Some((4, 500)));
+        (idle.bases[1].taken_ms, idle.segments[0].complete_ms) = (FUTURE, FUTURE);
+        assert_eq!(idle.spans(), [40..=500]);
+
+        let mut behind = timeline(&[2], &[(1, 4), (5, 6)], None);
+        (behind.bases[0].taken_ms, behind.segments[0].complete_ms) = (FUTURE, FUTURE + 9);
+        assert_eq!(behind.spans(), [FUTURE..=FUTURE + 9]);
+        assert_eq!(bases_for(&behind, Until::Time(FUTURE + 5)), [2]);
     }
 
     #[test]

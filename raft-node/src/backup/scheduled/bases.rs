@@ -1,6 +1,7 @@
 //! Decides when a base, a proof and a removal are due. They run in one task, so they never overlap.
 
 use std::convert::Infallible;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use quorate_cli::terminal::exit::Failure;
@@ -11,14 +12,13 @@ use super::worker::Worker;
 use super::{proof, removal};
 use crate::backup::repository::base::Base;
 use crate::backup::repository::is_damage;
+use crate::backup::repository::timeline::AHEAD_MS_MAX;
 
 const INTERVAL: Duration = Duration::from_millis(500);
 const LIST_EVERY: Duration = Duration::from_secs(60);
 /// The bounds of the pause before a failed step is repeated. It doubles each time.
 const BACKOFF_MIN: Duration = Duration::from_secs(2);
 const BACKOFF_MAX: Duration = Duration::from_mins(10);
-/// A base that is dated further in the future was made with a wrong clock, and the next one is due.
-const AHEAD_MS_MAX: u64 = 300_000;
 
 /// When a step may run again.
 struct Backoff {
@@ -67,7 +67,16 @@ impl Worker<'_> {
                 |base: &Base| base.taken_ms < now_ms + AHEAD_MS_MAX && now_ms < base.taken_ms + plan.every_ms;
             // A proof that keeps failing must not cause one base after the other.
             let replaces_damaged = is_damaged && proving.is_over();
-            let mut is_due = !self.copied.borrow().has_base || replaces_damaged || !bases.last().is_some_and(is_recent);
+            // Bases of the same entry are sorted by their times, so one from the future stays the last.
+            let mut newest = bases
+                .iter()
+                .filter(|base| Some(base.index) == bases.last().map(|it| it.index));
+            // A restore to a time would stop at the first entry from the future, so it needs a base after that entry.
+            let is_log_ahead = self.highest_ms.load(Ordering::Relaxed) >= now_ms + AHEAD_MS_MAX;
+            // A base or a proof with a wrong date would count for too long, or not long enough.
+            let has_jumped = self.core.unconfirmed_jump().is_some();
+            let is_old = (is_log_ahead || !newest.any(is_recent)) && !has_jumped;
+            let mut is_due = !self.copied.borrow().has_base || replaces_damaged || is_old;
             if !is_due {
                 self.report(Step::Base, Ok(()));
             } else if making.is_over() {
@@ -77,7 +86,7 @@ impl Worker<'_> {
                     self.publish(bases);
                 }
             }
-            let can_prove = self.copied.borrow().has_base && !is_damaged && proving.is_over();
+            let can_prove = self.copied.borrow().has_base && !is_damaged && proving.is_over() && !has_jumped;
             if can_prove && proof::is_due(bases, self.now_ms(), plan.keep_ms) {
                 let newest = bases.last_mut().expect("a proof is due only for a base");
                 let proven = self.node.unless_disk_is_low(Box::pin(self.prove(newest))).await;
@@ -86,8 +95,9 @@ impl Worker<'_> {
                 self.publish(bases);
             }
             // The contents of an unfinished base stay for its next attempt, unless an old base has to go.
-            let expired = removal::count_expired(bases, self.now_ms(), plan.keep_ms);
-            if let Err(delayed) = grace.check(&bases[..expired], self.now_ms(), plan) {
+            let lasting_ms = self.core.lasting_time_ms();
+            let expired = removal::count_expired(bases, lasting_ms, plan.keep_ms);
+            if let Err(delayed) = grace.check(&bases[..expired], lasting_ms, plan) {
                 self.report(Step::Removal, Err(delayed));
                 is_tidy = false;
             } else if removing.is_over() && (expired > 0 || !is_tidy && !is_due) {

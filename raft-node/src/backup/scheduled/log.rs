@@ -56,7 +56,7 @@ impl Worker<'_> {
                 && copied.has_base
                 && chain.last_index + 1 < copied.next
             {
-                self.core.scheduled.status().progress.restorable_ms = Some(chain.complete_ms);
+                self.core.scheduled.status().progress.restorable_ms = Some(chain.end_ms);
                 let entry = chain.last_index + 1;
                 return Err(Failure::damaged(format!(
                     "entry {entry} of the log has gone from the place"
@@ -97,6 +97,7 @@ impl Worker<'_> {
             };
             self.repository.put_segment(segment, &entries).await?;
             self.recorded_ms.store(segment.complete_ms, Ordering::Relaxed);
+            self.highest_ms.fetch_max(segment.complete_ms, Ordering::Relaxed);
             (copied.next, copied.complete_ms) = (last + 1, segment.complete_ms);
             self.advance(copied.next, copied.complete_ms);
         }

@@ -23,6 +23,7 @@ use tokio::time::{Instant, timeout};
 use super::worker::Worker;
 use crate::backup::repository::base::{Base, Manifest};
 use crate::backup::repository::contents::{PART_BYTES, Part};
+use crate::backup::repository::timeline::AHEAD_MS_MAX;
 use crate::backup::repository::{REQUESTS_AT_ONCE, TABLES_AT_ONCE, blocking};
 use crate::files::all_referenced;
 
@@ -106,6 +107,7 @@ impl Worker<'_> {
         self.copied.send_modify(|copied| copied.has_base = true);
         self.uploads_ms.fetch_max(base.taken_ms, Ordering::Relaxed);
         self.recorded_ms.fetch_max(base.taken_ms, Ordering::Relaxed);
+        self.highest_ms.store(base.taken_ms, Ordering::Relaxed);
         self.publish_restorable();
         let seconds = began.elapsed().as_secs();
         tracing::info!(
@@ -134,11 +136,10 @@ impl Worker<'_> {
             Ok((dir, base, manifest))
         })
         .await?;
-        // The leader's clock may be a little ahead of this one.
+        // The leader's clock may be a little ahead of this one. If it was far ahead, it was wrong.
         let last = self.node.read_entries(base.index, base.index, 0).await.ok();
-        base.taken_ms = self
-            .now_ms()
-            .max(last.and_then(|it| it.first()?.wall_ms()).unwrap_or(0));
+        let (now_ms, written_ms) = (self.now_ms(), last.and_then(|it| it.first()?.wall_ms()));
+        base.taken_ms = now_ms.max(written_ms.filter(|ms| *ms < now_ms + AHEAD_MS_MAX).unwrap_or(0));
         for file in transfer::Manifest::of(dir.path()).map_err(Failure::local)?.files {
             let content = content_of(dir.path().join(&file.name)).await?;
             manifest.files.push((file.name, content));
@@ -148,7 +149,10 @@ impl Worker<'_> {
 
     /// Returns whether the tables may still hold the deleted rows of an erased user. A base would keep those.
     async fn may_hold_erased_users(&self) -> Result<bool, Failure> {
-        let erased_ms = self.now_ms().saturating_sub(self.node.erase_within.as_millis() as u64);
+        let erased_ms = self
+            .core
+            .lasting_time_ms()
+            .saturating_sub(self.node.erase_within.as_millis() as u64);
         let (clean_ms, state) = (
             erased_ms.max(self.node.rewritten_ms.load(Ordering::Relaxed)),
             self.core.state.clone(),
@@ -159,7 +163,8 @@ impl Worker<'_> {
 
     /// Compacts all tables, which drops the deleted rows. Returns `false` if the disk has no room for that.
     async fn rewrite_state(&self) -> Result<bool, Failure> {
-        let (now_ms, state, exiting) = (self.now_ms(), self.core.state.clone(), self.node.exiting.clone());
+        let now_ms = self.core.lasting_time_ms();
+        let (state, exiting) = (self.core.state.clone(), self.node.exiting.clone());
         if !self.core.disk.has_room_for(block_in_place(|| state.stats().disk_bytes)) {
             return Ok(false);
         }

@@ -24,8 +24,13 @@ const GRACE: Duration = Duration::from_hours(24);
 pub(super) fn count_expired(bases: &[Base], now_ms: u64, keep_ms: u64) -> usize {
     let proven = bases.iter().rposition(|base| base.proven_ms.is_some());
     let older = &bases[..proven.unwrap_or(bases.len().saturating_sub(1))];
-    // A base that is dated in the future goes with the first later one.
-    let expired = older.iter().rposition(|base| base.taken_ms + keep_ms <= now_ms);
+    // A base that is dated in the future goes with the first later one. One that is dated too early must not take its
+    // predecessors along.
+    let is_expired = |base: &Base| base.taken_ms + keep_ms <= now_ms;
+    let kept = older
+        .iter()
+        .position(|base| base.taken_ms <= now_ms && !is_expired(base));
+    let expired = older[..kept.unwrap_or(older.len())].iter().rposition(is_expired);
     expired.map_or(0, |position| position + 1)
 }
 
@@ -143,7 +148,7 @@ impl Worker<'_> {
                 .head()
                 .await?
                 .map_or(self.schedule.since_ms, |head| head.complete_ms);
-            if ended_ms + self.schedule.plan.keep_ms <= self.now_ms() {
+            if ended_ms + self.schedule.plan.keep_ms <= self.core.lasting_time_ms() {
                 self.confirm_duty().await?;
                 other.remove_all().await?;
             }
@@ -198,6 +203,11 @@ mod tests {
             count_expired(&[9999, 10, 990].map(base), 999, 100),
             2,
             "one from the future"
+        );
+        assert_eq!(
+            count_expired(&[950, 10, 990].map(base), 999, 100),
+            0,
+            "one from the past"
         );
         let plan = Plan {
             place: String::new(),

@@ -106,6 +106,8 @@ pub(super) struct Worker<'a> {
     pub(super) uploads_ms: AtomicU64,
     /// The newest time that a segment, a base or the head names. A restore refuses later ones, even if nobody wrote.
     pub(super) recorded_ms: AtomicU64,
+    /// The latest time of the log since the newest base, also if the clock has been set back since.
+    pub(super) highest_ms: AtomicU64,
     /// While a removal runs: the contents that were uploaded since it began, which it must spare.
     pub(super) spared: Mutex<Option<HashSet<Name>>>,
     /// The contents that a proof has found damaged. The lock is never held across an await.
@@ -127,15 +129,14 @@ impl<'a> Worker<'a> {
         if let Some(found) = &chain {
             let next = found.last_index + 1;
             core.scheduled.status().progress.next_index = Some(next);
-            core.scheduled.status().progress.restorable_ms =
-                Some(found.complete_ms.min(lagging_ms.unwrap_or(u64::MAX)));
+            core.scheduled.status().progress.restorable_ms = Some(found.end_ms.min(lagging_ms.unwrap_or(u64::MAX)));
             let is_whole = is_continued(node, &repository, found, applied.index()).await?;
             let has_entries = node.has_entries_from(next);
             if !has_entries && !may_skip() {
                 return Err(lacks_next_entries());
             }
             if !is_whole || !has_entries {
-                repository.put_idle_time(found.last_index, found.complete_ms).await?;
+                repository.put_idle_time(found.last_index, found.end_ms).await?;
                 let after = found.last_index;
                 tracing::warn!(after, "the log of the backups has a gap, so a new base is made");
                 chain = None;
@@ -148,7 +149,7 @@ impl<'a> Worker<'a> {
         });
         let copied = Copied {
             next: chain.as_ref().map_or(applied.index(), |chain| chain.last_index) + 1,
-            complete_ms: chain.as_ref().map_or(0, |chain| chain.complete_ms),
+            complete_ms: chain.as_ref().map_or(0, |chain| chain.end_ms),
             has_base: chain.is_some(),
         };
         Ok(Self {
@@ -160,6 +161,7 @@ impl<'a> Worker<'a> {
             uploads_revision: AtomicU64::new(stored.unwrap_or(applied.revision.0)),
             uploads_ms: AtomicU64::new(lagging_ms.unwrap_or(copied.complete_ms)),
             recorded_ms: AtomicU64::new(copied.complete_ms),
+            highest_ms: AtomicU64::new(chain.map_or(0, |chain| chain.complete_ms)),
             spared: Mutex::default(),
             damaged: Default::default(),
         })

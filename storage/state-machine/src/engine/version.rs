@@ -13,7 +13,7 @@
 //! | 4 | the journal; idempotency records store the kind of a refusal, not its text; a message's thread; muted memberships; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; private user data; admins, who can sign other users in and issue password reset tokens; renaming users; avatars; private events in feeds; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; notifications; the bus; `https://` in client URLs |
 //! | 5 | an index of the journal by kind of change; an index of mentions by thread; followed threads; threads that outlive their root message; redacted messages are not unread; outsiders learn nothing from refusals; no `rate_limited` is stored; avatars need more than admin rights; hiding direct rooms, and fewer rights in them; copies in reports; removing reactions; deleting users in steps; bans and blocks that outlive accounts; grants that end with an admin's role; the policy and guests; look-alike names; suspensions; read-only rooms and slow mode; reports for moderators; checks; erasing users, files and disks; exclusive devices, and the outbox of notifications; read replicas; files in a bucket; second factors, passkeys, keys for bots, and roles from issuers; streaming messages, and edits of attributes and files; bots and their groups; extending deliveries; calls; the Matrix API |
 //! | 6 | quarantine and refill of a node whose state is damaged or differs; skipping a command that cannot be applied; unused files go early if a disk is low, and deleted files count against the quota; undoing deletions; scheduled backups; stays, and groups that hide their history; the gate for writing; the index of owners |
-//! | 7 | rows with numbers of two bytes; hashed idempotency keys, with a share for each user and no limit for the cluster |
+//! | 7 | rows with numbers of two bytes; hashed idempotency keys, with a share for each user and no limit for the cluster; the confirmed time |
 //!
 //! To change what is stored, raise [`VERSION_MAX`], add a line above and a constant below, and require that version:
 //! - for a command, in its `Properties`;
@@ -214,6 +214,9 @@ pub(crate) const WIDE_ROW_NUMBERS: u32 = 7;
 
 /// The version from which idempotency keys are hashed, expire by period, and have no limit for the cluster.
 pub(crate) const HASHED_KEYS: u32 = 7;
+
+/// The version from which undo and erasures count only the wall-clock time that the leader has confirmed.
+pub(crate) const CONFIRMED_TIME: u32 = 7;
 
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
 

@@ -85,6 +85,7 @@ use crate::engine::apply::{
 };
 use crate::engine::owner_index::PruneOwners;
 use crate::engine::prelude::*;
+use crate::engine::wall_clock::ConfirmTime;
 use crate::entity::{Message, Room, User};
 use crate::feeds::audit::{KeepAudit, NoteAudit};
 use crate::feeds::journal::{KeepPlace, TrimJournal};
@@ -489,6 +490,8 @@ commands! {
     PutBridge -> Changed, keyed;
     #[doc(hidden)]
     PublishBridgedRoom -> Changed, keyed;
+    #[doc(hidden)]
+    ConfirmTime -> Changed, once;
 }
 
 impl Command {

@@ -102,6 +102,7 @@ use crate::engine::rejection::Fatal;
 use crate::engine::rows::*;
 use crate::engine::skipped::SkippedRow;
 use crate::engine::tag::Tag;
+use crate::engine::wall_clock::ConfirmedTimeRow;
 use crate::feeds::audit::{AuditRow, AuditorsRow};
 use crate::feeds::changes::NamedRow;
 use crate::feeds::changes::index::{KindBlockRow, KindIndexStartRow};
@@ -349,6 +350,9 @@ keys! {
     KindIndexStart {} = 0x06, KindIndexStartRow = 205, Nothing;
     /// The policy. The row is absent until an admin chooses one.
     Policy {} = 0x07, PolicyRow = 215, Nothing;
+    /// The last wall-clock time that the leader has confirmed.
+    #[doc(hidden)]
+    ConfirmedTime {} = 259, ConfirmedTimeRow, Nothing;
     /// The latest request to erase deleted data from the disks.
     DiskErasure {} = 0x08, DiskErasureRow = 240, Nothing;
     /// Where the contents of files are kept. The row is absent until root chooses a place.

@@ -9,9 +9,10 @@ use crate::engine::command::{Caller, Envelope};
 use crate::engine::prelude::*;
 use crate::engine::rows::{JournalStartRow, VersionRow};
 use crate::engine::version::{
-    DEVICE_OPTIONS, FORMER_ACCOUNTS, HASHED_KEYS, JOURNAL, KIND_INDEX, LOCKS_SESSIONS_EDITS, OWNERS, POLICY, STAYS,
-    VERSION_FIRST,
+    CONFIRMED_TIME, DEVICE_OPTIONS, FORMER_ACCOUNTS, HASHED_KEYS, JOURNAL, KIND_INDEX, LOCKS_SESSIONS_EDITS, OWNERS,
+    POLICY, STAYS, VERSION_FIRST,
 };
+use crate::engine::wall_clock::ConfirmTime;
 use crate::feeds::audit::Note;
 use crate::feeds::changes;
 use crate::lists::commands::Command;
@@ -75,6 +76,11 @@ impl Rules for RaiseVersion {
         if version < HASHED_KEYS && to >= HASHED_KEYS && (context.system.dedup_records > 0 || context.key.is_some()) {
             dedup::hashed::schedule_sweep(&mut context.system);
             context.persist_clock();
+        }
+        if version < CONFIRMED_TIME && to >= CONFIRMED_TIME {
+            context.version = to;
+            let wall_ms = context.wall_ms;
+            ConfirmTime { wall_ms }.store(context);
         }
         context.put_invisible(at::Version {}, &VersionRow { version: to });
         Ok(Applied::new(VersionRaised { version: to }))

@@ -62,6 +62,7 @@ scripts! {
     cleanup
     client_ids
     conditions
+    confirmed_time
     consumers
     deleted_files
     deletion

@@ -8,6 +8,7 @@ use super::backups::{check_backup_steps, check_backups};
 use super::integrity::{check_integrity, check_skipped, is_quarantined, is_stalled, quarantine_advice};
 use super::views::check_views;
 use super::{Examination, Finding, Node};
+use crate::cluster::backups::age;
 
 pub(super) const BACKUP_OVERDUE: &str = "backup";
 
@@ -24,6 +25,7 @@ pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
     check_views(examination, &mut found);
     check_voters(examination, &mut found);
     check_settings(examination, &mut found);
+    check_clock_jump(examination, &mut found);
     check_backups(examination, &mut found);
     check_skipped(examination, &mut found);
     for member in &examination.cluster.nodes {
@@ -82,6 +84,26 @@ fn check_voters(Examination { cluster, .. }: &Examination, found: &mut Findings)
                 voters - 1
             ),
             "Add or remove a node, so that there are three or five.",
+        );
+    }
+}
+
+/// All nodes see the same jump, so it is reported once.
+fn check_clock_jump(examination: &Examination, found: &mut Findings) {
+    let jump = |node: &Node| {
+        let by_s = node.metrics.value("quorate_clock_jump_seconds")?;
+        (by_s != 0.0).then_some((by_s, node.metrics.value("quorate_clock_jump_wait_seconds")?))
+    };
+    if let Some((by_s, wait_s)) = examination.nodes.iter().find_map(jump) {
+        let direction = if by_s > 0.0 { "forward" } else { "back" };
+        found.add(
+            "clock_jump",
+            format!(
+                "the time has jumped {direction} by {}, which counts for undo, erasures and old backups in {}",
+                age(by_s.abs().round() as u64),
+                age(wait_s.ceil() as u64)
+            ),
+            "If the new time is wrong, correct the clocks before then. Otherwise do nothing.",
         );
     }
 }
@@ -423,6 +445,12 @@ mod tests {
         let renewed = |at| expires(at) + "\nquorate_tls_certificate_warning_seconds{port=\"peer\"} 100";
         let (renewed, not_renewed) = (renewed(1_000_101), renewed(1_000_099));
         for (fine, wrong, kind, node) in [
+            (
+                "quorate_clock_jump_seconds 0\nquorate_clock_jump_wait_seconds 0",
+                "quorate_clock_jump_seconds -7200\nquorate_clock_jump_wait_seconds 3590",
+                "clock_jump",
+                None,
+            ),
             (&*renewed, &*not_renewed, "certificate", Some(1)),
             (
                 "quorate_clock_offset_seconds -1.9",

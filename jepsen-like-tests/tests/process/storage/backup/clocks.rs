@@ -1,13 +1,16 @@
-//! One wrong clock neither misdates a backup nor prevents its restore.
+//! A wrong clock neither misdates a backup nor prevents its restore, and a brief jump destroys nothing.
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use quorate_torture::cli;
 use quorate_torture::cluster::{Cluster, SkewedClock};
 use quorate_torture::http::Call;
+use quorate_torture::wait::eventually;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
+use super::scheduled::{Site, said_in};
 use super::{RUN_TIMEOUT, lock_token, path_str, quorate};
+use crate::WAIT_LIMIT;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
@@ -57,6 +60,97 @@ async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
 
 mod long {
     use super::*;
+
+    const DAY_S: i64 = 86_400;
+
+    /// Starts one node that has deleted the room `plans`. Returns `None` if its clock cannot be moved.
+    async fn site_with_a_deletion(test: &str, args: &[&str]) -> Option<Site> {
+        let site = Site::start(Cluster::options().nodes(1).preload_fault_libraries().serve_args(args)).await;
+        if let Err(why) = site.cluster.has_movable_clocks() {
+            println!("SKIPPED {test}: {why}");
+            return None;
+        }
+        site.cluster.create_room(1, "plans").await.unwrap();
+        site.cluster
+            .expect(1, Call::delete("/v1/rooms/plans"), 204)
+            .await
+            .unwrap();
+        Some(site)
+    }
+
+    /// Sets the clock, and waits until the doctor does or does not report a jump.
+    async fn jump(cluster: &Cluster, offset_s: i64, report: Option<&str>) {
+        cluster.set_clock(1, offset_s).unwrap();
+        eventually("the doctor has seen the time", WAIT_LIMIT, async || {
+            let found = cluster
+                .expect(1, Call::get("/v1/cluster/doctor"), 200)
+                .await?
+                .json()?
+                .to_string();
+            anyhow::ensure!(
+                found.contains(report.unwrap_or("clock_jump")) == report.is_some(),
+                "{found}"
+            );
+            Ok(())
+        })
+        .await
+        .unwrap();
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_brief_jump_ends_no_undo_and_harms_no_backup() {
+        let Some(site) = site_with_a_deletion("a_brief_jump_ends_no_undo_and_harms_no_backup", &[]).await else {
+            return;
+        };
+        let cluster = &site.cluster;
+        site.schedule(&["--every", "6h", "--keep", "2d"]).await;
+        site.backed_up(1).await;
+        let first = site.spans().await[0]["from"].take();
+
+        jump(cluster, 2 * DAY_S + 3600, Some("the time has jumped forward by 2 days")).await;
+        site.say(1, "during").await;
+        let tomorrow = (Timestamp::now() + SignedDuration::from_secs(DAY_S)).to_string();
+        let is_ahead = |time: &Value| time.as_str() > Some(&tomorrow);
+        site.wait_for(1, "the log has a wrong time", |it| is_ahead(&it["restorable_until"]))
+            .await;
+        jump(cluster, 0, None).await;
+        site.wait_for(1, "a base follows the wrong time", |it| {
+            it["base_at"] != first && !is_ahead(&it["base_at"]) && !is_ahead(&it["restorable_until"])
+        })
+        .await;
+        site.say(1, "after").await;
+        let after = site.backed_up(1).await;
+
+        quorate(cluster, &["backup", "list", &site.place, "--check"], 0).await;
+        assert_eq!(site.spans().await[0]["from"], first);
+        let (restored, _) = site.restore(&after).await;
+        assert_eq!(said_in(&restored, "tea").await, ["during", "after"]);
+        quorate(cluster, &["room", "undelete", "plans"], 0).await;
+    }
+
+    /// A deletion can be undone for 80 s, and a jump counts after 10 s.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_jump_that_lasts_counts() {
+        let Some(site) = site_with_a_deletion("a_jump_that_lasts_counts", &["--erase-within", "160s"]).await else {
+            return;
+        };
+        let cluster = &site.cluster;
+        let has_deletion = async || {
+            let listed = cluster.expect(1, Call::get("/v1/deletions"), 200).await.unwrap();
+            listed.json().unwrap().to_string().contains("plans")
+        };
+        jump(cluster, DAY_S, Some("clock_jump")).await;
+        assert!(has_deletion().await);
+        jump(cluster, DAY_S, None).await;
+        eventually("the deletion is final", WAIT_LIMIT, async || {
+            match has_deletion().await {
+                true => Err("it is listed"),
+                false => Ok(()),
+            }
+        })
+        .await
+        .unwrap();
+    }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn a_backup_from_a_node_with_a_wrong_clock_has_the_right_time() {

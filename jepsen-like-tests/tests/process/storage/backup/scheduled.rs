@@ -76,7 +76,7 @@ impl Site {
     }
 
     /// Restores a moment, and starts one node on it. Returns also what the command has printed.
-    async fn restore(&self, until: &str) -> (Cluster, String) {
+    pub(super) async fn restore(&self, until: &str) -> (Cluster, String) {
         let folder = self.cluster.folder().join(format!("new-{}", rand::random::<u32>()));
         let dir = folder.join("node-1");
         let flags = ["--until", until, "--data-dir", path_str(&dir)];
@@ -93,7 +93,7 @@ impl Site {
             .unwrap()
     }
 
-    async fn spans(&self) -> Vec<Value> {
+    pub(super) async fn spans(&self) -> Vec<Value> {
         let listed = quorate(&self.cluster, &["backup", "list", &self.place, "--output", "json"], 0).await;
         let listed: Value = serde_json::from_str(&listed.stdout).unwrap();
         listed["scheduled"][0]["restorable"].as_array().unwrap().clone()

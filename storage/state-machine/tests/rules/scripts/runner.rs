@@ -265,6 +265,7 @@ impl Runner {
                     | Command::ContinueErasure(_)
                     | Command::CountGuess(_)
                     | Command::ExpireDeletions(_)
+                    | Command::ConfirmTime(_)
                     | Command::ClaimBackups(_)
                     | Command::NoteAccounts(_)
                     | Command::KeepSignInKey(_)
