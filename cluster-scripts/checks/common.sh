@@ -54,10 +54,11 @@ fetch_openapi() { curl -sSf --noproxy '*' "${test_urls[0]}/openapi.json" -o "$di
 
 # Returns when every node serves Matrix clients. The nodes need accounts.
 enable_matrix() {
-    local url
+    local url end_ms
     QUORATE_TOKEN=$QUORATE_ROOT_TOKEN "$QUORATE_BIN" matrix enable localhost --endpoints "${test_urls[0]}" || return
+    end_ms=$(($(now_ms) + MATRIX_MS_MAX))
     for url in "${test_urls[@]}"; do
-        wait_until "$MATRIX_MS_MAX" curl -sf --noproxy '*' --max-time 10 -o /dev/null "$url/_matrix/client/v3/login" ||
+        wait_until $((end_ms - $(now_ms))) curl -sf --noproxy '*' --max-time 10 -o /dev/null "$url/_matrix/client/v3/login" ||
             die "$url does not serve Matrix clients"
     done
 }

@@ -110,9 +110,9 @@ wait_for_leader() {
 }
 
 wait_ready() {
-    local i
+    local i end_ms=$(($(now_ms) + READY_MS_MAX))
     for i in "$@"; do
-        wait_until "$READY_MS_MAX" alive_and is_ready "$i" && continue
+        wait_until $((end_ms - $(now_ms))) alive_and is_ready "$i" && continue
         echo "cluster: node $i is not ready after $((READY_MS_MAX / 1000)) s; the end of $dir/node-$i.log:" >&2
         tail -n 20 -- "$dir/node-$i.log" >&2
         exit 1
@@ -144,9 +144,9 @@ is_caught_up() {
 listens_for_clients() { listens $((client_port + $1)); }
 
 wait_listens() {
-    local i
+    local i end_ms=$(($(now_ms) + LISTEN_MS_MAX))
     for i in "$@"; do
-        wait_until "$LISTEN_MS_MAX" alive_and listens_for_clients "$i" ||
+        wait_until $((end_ms - $(now_ms))) alive_and listens_for_clients "$i" ||
             die "node $i does not listen after $((LISTEN_MS_MAX / 1000)) s; see $dir/node-$i.log"
     done
 }

@@ -113,7 +113,8 @@ class Process:
 class Node(Process):
     """A cluster of one node, unless it is part of a `Cluster` or has `--join`. `with` also waits until it is ready.
 
-    Its data and its log are in `folder`. With TLS, `authority` is the file of its certificate authority.
+    Its data and its log are in `folder`. With TLS, `authority` is the file of its certificate authority, and its
+    certificate must be valid for `tls_host`, or else for `host`.
     """
 
     stop_signal = signal.SIGKILL
@@ -126,11 +127,14 @@ class Node(Process):
         host: str = HOST,
         ports: Sequence[int] = (),
         authority: Path | None = None,
+        tls_host: str | None = None,
+        ready_s: float = WAIT_S,
         env: Mapping[str, str] | None = None,
         binary: str | Path | None = None,
     ) -> None:
         super().__init__([os.path.abspath(binary or program()), "serve"], folder / f"node-{id}.log", env)
         self.id, self.flags, self.host, self.authority = id, list(flags), host, authority
+        self.tls_host, self.ready_s = tls_host or host, ready_s
         self.data_dir = folder / f"node-{id}"
         self.port, self.peer_port = ports or (free_port(), free_port())
         # Change it before the start to put a proxy between the nodes.
@@ -156,16 +160,14 @@ class Node(Process):
         connection = HTTPConnection(self.host, self.port, timeout=WAIT_S)
         if self.authority:
             tls = ssl.create_default_context(cafile=self.authority)
-            # The certificate may name the machine and not its address.
-            tls.check_hostname = False
-            connection = HTTPSConnection(self.host, self.port, timeout=WAIT_S, context=tls)
+            connection = HTTPSConnection(self.tls_host, self.port, timeout=WAIT_S, context=tls)
         with closing(connection), suppress(OSError, HTTPException):
             connection.request("GET", path)
             return connection.getresponse().status == 200
         return False
 
     def wait_ready(self, path: str = "/readyz") -> None:
-        self.until(lambda: self.answers(path), f"node {self.id} answers {path}")
+        self.until(lambda: self.answers(path), f"node {self.id} answers {path}", self.ready_s)
 
 
 N = TypeVar("N", bound=Node)

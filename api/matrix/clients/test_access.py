@@ -146,8 +146,9 @@ def run(operation, api, scene, callers):
         return dict(pool.map(ask, callers))
 
 
-@pytest.mark.parametrize("creator", [pytest.param("v1", marks=long), "matrix"], ids=lambda api: f"{api} room")
-@pytest.mark.parametrize("api", APIS)
+@pytest.mark.parametrize(
+    ("api", "creator"), [("matrix", "matrix"), ("matrix", "v1"), ("v1", "matrix"), pytest.param("v1", "v1", marks=long)]
+)
 def test_each_caller_gets_the_status_of_the_table(users, api, creator):
     got, expected, scene = {}, {}, None
     for row, *cells in (row for row in ROWS if api == "matrix" or row[0].endswith("*")):

@@ -29,7 +29,7 @@ class Node(local_nodes.Node):
     """Gets all its settings from the file that `command` writes."""
 
     def __init__(self, folder: pathlib.Path, *command: str) -> None:
-        super().__init__(folder, authority=folder / "keys/ca.crt", env={})
+        super().__init__(folder, authority=folder / "keys/ca.crt", ready_s=web.TIMEOUT_S, env={})
         addresses = ["--address=127.0.0.1", f"--client-port={self.port}", f"--peer-port={self.peer_port}"]
         self.folder, self.printed = folder, json.loads(quorate(*command, *addresses, "--dir", folder, "--output=json"))
 

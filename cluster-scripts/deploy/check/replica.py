@@ -17,7 +17,8 @@ STREAMS = 12
 def main(binary, folder, certificate, *nodes):
     folder, nodes = pathlib.Path(folder), [int(node) for node in nodes]
     web.Client(nodes[0]).must("POST", "/v1/rooms", {"room": "replica", "kind": "public"})
-    with Node(folder, "--replica", "--join", f"http://127.0.0.1:{nodes[0]}", id=ID, binary=binary) as replica:
+    flags = ["--replica", "--join", f"http://127.0.0.1:{nodes[0]}"]
+    with Node(folder, *flags, id=ID, ready_s=web.TIMEOUT_S, binary=binary) as replica:
         for proxy in proxies.ALL:
             with proxy.run(folder / proxy.name, certificate, nodes, replica=replica.port) as front:
                 clients = [web.Client(front, certificate) for _ in range(STREAMS)]

@@ -14,7 +14,7 @@ from typing import Any
 from urllib.parse import quote, urlencode
 
 from .local_nodes import until
-from .servers import CLIENT, SERVER, Json, Server, Synapse
+from .servers import CLIENT, SERVER, WAIT_S, Json, Server, Synapse
 
 USERS = ["ada", "bob", "cyd", "dee"]
 NAME = re.compile(r"<(?:[@#!$~][^<>]+|t\d+)>")
@@ -129,7 +129,7 @@ class Player:
             # Synapse brings a new profile to the rooms after its answer.
             wanted = step.body.items()
             if isinstance(self.server, Synapse):
-                until(lambda: wanted <= self.call(Step("state", step.user, "GET", step.path)).items())
+                until(lambda: wanted <= self.call(Step("state", step.user, "GET", step.path)).items(), seconds=WAIT_S)
             return {}
         if step.kind in ("ignore", "forget"):
             # A client then drops what it has stored.

@@ -31,5 +31,5 @@ def running_node(folder, tls_host=None):
     if tls_host:
         subprocess.run([program(), "cert", "--dir", folder, f"1={tls_host}"], check=True)
         flags += ["--tls-cert=node-1.crt", "--tls-key=node-1.key"]
-    with Node(folder, *flags, authority=tls_host and folder / "ca.crt") as node:
+    with Node(folder, *flags, authority=tls_host and folder / "ca.crt", tls_host=tls_host) as node:
         yield f"https://{tls_host}:{node.port}" if tls_host else node.url

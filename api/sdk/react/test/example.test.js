@@ -10,7 +10,7 @@ import { open, run, start } from "../../../../cluster-scripts/checks/parts/examp
 import { openPage, startBrowser } from "../../../web/test/browser.js";
 import { Chat } from "../../../web/test/client.js";
 import { checkAppearance } from "../../../web/test/fixture.js";
-import { LONG } from "../../typescript/test/until.js";
+import { IS_LONG } from "../../typescript/test/until.js";
 import { codeBlocks } from "./readme.js";
 
 const EXAMPLE = "docs/examples/support";
@@ -33,7 +33,7 @@ async function freePorts() {
   }
 }
 
-describe("the example", LONG, () => {
+describe("the example", () => {
   before(async () => {
     base = await freePorts();
     for (const file of ["README.md", "chat.jsx", "rooms.mjs", "server.mjs"].map((name) => join(folder, name))) {
@@ -77,7 +77,9 @@ describe("the example", LONG, () => {
     const user = room.summary.last_message.sender;
     assert.equal((await ada.quorate.get("/v1/users/{user}", { path: { user } })).guest, true);
 
-    await run(kill);
+    if (IS_LONG) {
+      await run(kill);
+    }
     await room.send("Yes, since Monday.");
     await first.getByText("Yes, since Monday.", { exact: true }).waitFor();
     await checkAppearance(first, "support");
