@@ -2,10 +2,9 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { describe, test } from "node:test";
-import { LONG } from "../../../sdk/typescript/test/until.js";
+import { LONG, eventually } from "../../../sdk/typescript/test/until.js";
 
 describe("Matrix in the page", LONG, async () => {
-  const { until } = await import("../browser.js");
   const { PHONE, checkAppearance, useFixture } = await import("../fixture.js");
   const fixture = useFixture({ settings: ["--outgoing-allow", "127.0.0.1/32"] });
 
@@ -22,7 +21,7 @@ describe("Matrix in the page", LONG, async () => {
     const [matrix, ben] = [await matrixOf(await fixture.newUser(t, "ida")), await fixture.newUser(t, "ben")];
     const nameOf = (id) => `matrix:${parseInt(id.slice(1))}`;
     let old;
-    await until(async () => (old = (await matrix("POST", "createRoom", { invite: ["@ben:localhost"] })).room_id));
+    await eventually(async () => (old = (await matrix("POST", "createRoom", { invite: ["@ben:localhost"] })).room_id));
     await ben.join(nameOf(old));
     const page = await fixture.open(t, ben, `#/room/${nameOf(old)}`);
     const next = (await matrix("POST", `rooms/${old}/upgrade`, { new_version: "11" })).replacement_room;
@@ -40,7 +39,7 @@ describe("Matrix in the page", LONG, async () => {
     await ann.create({ room: "films", kind: "group" });
     const matrix = await matrixOf(ann);
     let room;
-    await until(async () => (room = (await matrix("GET", "joined_rooms")).joined_rooms?.[0]));
+    await eventually(async () => (room = (await matrix("GET", "joined_rooms")).joined_rooms?.[0]));
     await matrix("PUT", `rooms/${room}/send/m.room.message/1`, {
       msgtype: "m.text",
       body: "It was **the cook**",

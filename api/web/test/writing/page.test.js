@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { LONG } from "../../../sdk/typescript/test/until.js";
+import { LONG, eventually } from "../../../sdk/typescript/test/until.js";
 
 describe("writing in the page", LONG, async () => {
   // These take a second to load, which a run that skips the tests should not spend.
-  const { openTab, until } = await import("../browser.js");
+  const { openTab } = await import("../browser.js");
   const { PHONE, checkAppearance, hold, useFixture } = await import("../fixture.js");
   const fixture = useFixture();
 
@@ -90,17 +90,17 @@ describe("writing in the page", LONG, async () => {
     await note(page, "Cy is not in this room");
     await checkBothSizes(page, "unreached");
     await button(page, "Invite Cy").click();
-    await until(() => cy.invitations.length === 1, "the invitation arrives");
+    await eventually(() => cy.invitations.length === 1, "the invitation arrives");
 
     await say(composer(page), "Look");
     await message(page, "Look").waitFor();
     await editLast(page, "Look, @BEN!");
-    await until(() => ben.room(room.name).mentions === 2, "both mentions count");
+    await eventually(() => ben.room(room.name).mentions === 2, "both mentions count");
 
     await page.goto(`${page.url()}/1`);
     await say(page.getByLabel("Reply in the thread"), "@room and @Ben!");
     await note(page, "@room notifies nobody in a thread");
-    await until(() => ben.threadMentions === 1, "the mention in the thread counts");
+    await eventually(() => ben.threadMentions === 1, "the mention in the thread counts");
   });
 
   test("an admin makes a group, and the composer completes it and @here", async (t) => {
@@ -126,7 +126,7 @@ describe("writing in the page", LONG, async () => {
     await button(page, "Invite ivy").waitFor();
     await say(composer(page), "Lunch, @Here?");
     await message(page, "Lunch").locator("mark").waitFor();
-    await until(() => hal.room(room.name).mentions === 2, "both mentions count");
+    await eventually(() => hal.room(room.name).mentions === 2, "both mentions count");
   });
 
   test("the page notifies by the room's level and once of an edit, and lists mentions and threads", async (t) => {
@@ -150,7 +150,7 @@ describe("writing in the page", LONG, async () => {
     await checkBothSizes(page, "level");
     await button(page, "Save").click();
     const own = kai.room(room.name);
-    await until(() => own.summary.level === "all", "the other device has the level");
+    await eventually(() => own.summary.level === "all", "the other device has the level");
     await room.send("plain");
     await shown("plain");
 
@@ -161,7 +161,7 @@ describe("writing in the page", LONG, async () => {
     await shown("plain,Look, @kai");
     await room.edit(1, { text: "Look here, @kai", mentions: ["kai", "jo"] });
     await page.getByRole("main").getByText("Look here").waitFor();
-    await until(() => own.mentions === 1, "the edit counts");
+    await eventually(() => own.mentions === 1, "the edit counts");
     own.markRead();
     await page.locator(".view-link .is-mention").waitFor({ state: "detached" });
     await room.send("quiet");
@@ -198,7 +198,7 @@ describe("writing in the page", LONG, async () => {
     const [second, third] = [await open(), await open()];
     assert.equal(await composer(third).inputValue(), "Half an answer");
     await composer(second).press("Enter");
-    await until(async () => (await composer(third).inputValue()) === "", "the other tab drops the sent draft");
+    await eventually(async () => (await composer(third).inputValue()) === "", "the other tab drops the sent draft");
     await composer(third).fill("A secret");
     await third.getByRole("button", { name: "Settings" }).click();
     await button(third, "Sign out").click();
