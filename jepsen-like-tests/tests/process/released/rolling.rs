@@ -9,9 +9,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use futures::future::join_all;
 use quorate_torture::chat::Chat;
 use quorate_torture::cluster::{Cluster, built_binary};
+use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::builds::{build_of, wait_for_builds};
 use super::deletions::Deletions;
@@ -33,8 +34,6 @@ async fn a_cluster_of_format_4_is_upgraded_through_changes_of_leader_and_downgra
 }
 
 mod long {
-    use quorate_torture::http::Call;
-
     use super::super::{FORMAT_1, FORMAT_2, FORMAT_3, golden, printed};
     use super::*;
     use crate::storage::backup::quorate;
@@ -209,6 +208,24 @@ async fn upgrade_with_downgrades(nodes: &mut Mixed<'_>) {
     }
     nodes.loaded.cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     nodes.delete_and_undelete().await;
+    go_back_too_late(nodes).await;
+}
+
+/// The release must say that the data is too new. If it took the data for damaged, it would put the node in quarantine.
+async fn go_back_too_late(nodes: &Mixed<'_>) {
+    let cluster = &nodes.loaded.cluster;
+    let keyed = Call::post("/v1/rooms", &json!({"room": "keyed", "kind": "public"})).key("late");
+    cluster.expect(1, keyed, 201).await.unwrap();
+    cluster.expect(1, Call::get("/v1/rooms/keyed"), 200).await.unwrap();
+    cluster.terminate(1, WAIT_LIMIT).await.unwrap();
+    nodes.program.set(Build::Old);
+    cluster.restart(1).unwrap();
+    let node = cluster.node(1);
+    let ended = node.process().wait_exit(WAIT_LIMIT).await.unwrap();
+    let log = node.process().log_tail(4 << 10);
+    assert!(!ended.success() && log.contains("use a newer build"), "{ended}: {log}");
+    assert!(!node.data().join("QUARANTINE").exists());
+    nodes.start(1).await;
 }
 
 /// Moves leadership between the two builds in both directions, by hand-over and by killing the leader. When the killed

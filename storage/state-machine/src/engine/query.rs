@@ -12,6 +12,7 @@ use crate::engine::command::Caller;
 use crate::engine::read::{AuthenticatedCaller, Reader};
 use crate::engine::rejection::{Fatal, Rejection, Stop};
 use crate::engine::rows::SystemRow;
+use crate::engine::version::HASHED_KEYS;
 use crate::engine::view::View;
 use crate::ids::{Epoch, Revision, SpaceId};
 use crate::lists::keys::at;
@@ -107,11 +108,13 @@ pub fn progress<V: View + ?Sized>(state: &V, space: SpaceId) -> Result<StateProg
     let read = Reader { view: state, space };
     let system = read.system()?;
     let timer_ms = read.row(at::Timers {})?.and_then(|timers| timers.next_ms);
+    let version = read.version()?;
+    let sweep_ms = system.dedup_sweep_ms().filter(|_| version >= HASHED_KEYS);
     Ok(StateProgress {
         epoch: system.epoch,
         revision: system.revision,
         elapsed_ms: system.elapsed_ms,
-        version: read.version()?,
-        next_expiry_ms: timer_ms.into_iter().chain(system.dedup_sweep_ms()).min(),
+        version,
+        next_expiry_ms: timer_ms.into_iter().chain(sweep_ms).min(),
     })
 }

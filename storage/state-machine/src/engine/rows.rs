@@ -15,7 +15,7 @@ use crate::engine::codec::{self, DecodeError, Kind, Since};
 use crate::engine::streaming::Streaming;
 use crate::entity::{Join, Member, Message, Posting, Retention, Role, Room, RoomKind, User, UserRole};
 use crate::ids::{Epoch, Position, Revision, RoomId, Seq, UserId};
-use crate::limits::{DEDUP_PERIOD_MS, DEDUP_TTL_MS};
+use crate::limits::DEDUP_PERIOD_MS;
 use crate::lists::events::EventBody;
 use crate::lists::responses::StoredResult;
 use crate::lists::touched::Touched;
@@ -44,6 +44,8 @@ pub(crate) trait Row: Encode + Decode<()> {
 pub(crate) trait PlainRow: Row {}
 
 /// The row that every change writes: the revision, and other counters that would otherwise need their own rows.
+///
+/// It must never get a new field. Released builds read it before the cluster version, and would take it for damage.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct SystemRow {
     pub(crate) epoch: Epoch,
@@ -54,18 +56,16 @@ pub(crate) struct SystemRow {
     pub(crate) next_room: RoomId,
     /// The number of idempotency records from before cluster version 7.
     pub(crate) dedup_records: u64,
-    /// None of those records expires before this time; `None` if there are none. The sweep uses it to avoid a scan when
-    /// nothing has expired, and to start its scan after the deleted rows.
+    /// No idempotency record expires before this time; `None` if there are no records. The sweep uses it to avoid a
+    /// scan when nothing has expired. From cluster version 7 on, it is where the oldest period begins to expire, and
+    /// older records count as part of the period of the upgrade.
     pub(crate) dedup_oldest_ms: Option<u64>,
-    /// No earlier period has idempotency records; `None` if no period has any.
-    pub(crate) dedup_first_period: Since<7, Option<u64>>,
 }
 
 impl SystemRow {
-    /// Returns when the idempotency records of the oldest period have all expired, on the replicated clock.
+    /// Returns when the idempotency records of the oldest period have all expired. Only from cluster version 7 on.
     pub(crate) fn dedup_sweep_ms(&self) -> Option<u64> {
-        let start_ms = self.dedup_first_period.0? * DEDUP_PERIOD_MS;
-        Some(start_ms.saturating_add(DEDUP_PERIOD_MS + DEDUP_TTL_MS))
+        Some(self.dedup_oldest_ms?.saturating_add(DEDUP_PERIOD_MS))
     }
 }
 
@@ -80,7 +80,6 @@ impl Default for SystemRow {
             next_room: RoomId(1),
             dedup_records: 0,
             dedup_oldest_ms: None,
-            dedup_first_period: Since(None),
         }
     }
 }

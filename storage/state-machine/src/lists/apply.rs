@@ -89,6 +89,7 @@ fn apply_dyn(state: &mut Overlay<&dyn View>, meta: EntryMeta, mut envelope: Enve
         false => None,
     };
     let is_receipt = matches!(envelope.command, Command::PutReceipts(_) | Command::PutReadMarkers(_));
+    let is_renewal = matches!(envelope.command, Command::RenewLock(_) | Command::PutCandidate(_));
     let shared = state
         .shared_revision()
         .filter(|shared| is_receipt && *shared == system.revision);
@@ -137,7 +138,7 @@ fn apply_dyn(state: &mut Overlay<&dyn View>, meta: EntryMeta, mut envelope: Enve
         audit.write(state, space, (system.revision, meta.wall_ms), &ran.response)?;
     }
 
-    let ticket = match (ticket, &result) {
+    let mut ticket = match (ticket, &result) {
         (Some(_), Err(refusal))
             if refusal.is_temporary(version)
                 || policy::current(&Reader { view: &*state, space })?.strict_deletion.0 =>
@@ -146,11 +147,17 @@ fn apply_dyn(state: &mut Overlay<&dyn View>, meta: EntryMeta, mut envelope: Enve
         }
         (ticket, _) => ticket,
     };
-    if let Some(ticket) = ticket.as_ref().filter(|_| !changed && !keeps_clock)
-        && let Some(rejection) = ticket.count_no_op(state, space, system.elapsed_ms)?
+    // A renewal adds no row, and is accepted on a low disk, so its key counts too. Past the share it still succeeds,
+    // because it is safe to repeat without a record.
+    let has_renewed = is_renewal && result.is_ok();
+    if let Some(new_key) = ticket.as_ref().filter(|_| has_renewed || !(changed || keeps_clock))
+        && let Some(rejection) = new_key.count_no_op(state, space, system.elapsed_ms)?
     {
-        state.rollback(before_command);
-        return Ok(outcome(Err(rejection), false, &system, EventBatch::default()));
+        if !has_renewed {
+            state.rollback(before_command);
+            return Ok(outcome(Err(rejection), false, &system, EventBatch::default()));
+        }
+        ticket = None;
     }
     state.release(before_command);
     let keyed = ticket.is_some();

@@ -72,10 +72,8 @@ impl Rules for RaiseVersion {
             former_accounts::ensure_key(context)?;
             erasure::restart_scan(context)?;
         }
-        // The key of this command is still recorded in the old way.
-        if version < HASHED_KEYS && to >= HASHED_KEYS && (context.system.dedup_records > 0 || context.key.is_some()) {
-            dedup::hashed::schedule_sweep(&mut context.system);
-            context.persist_clock();
+        if version < HASHED_KEYS && to >= HASHED_KEYS {
+            dedup::hashed::begin(context);
         }
         if version < CONFIRMED_TIME && to >= CONFIRMED_TIME {
             context.version = to;

@@ -1,5 +1,5 @@
 //! The expiry queue. It holds everything that [`Expiring`] lists, ordered by the replicated clock. Idempotency keys
-//! expire by themselves.
+//! have their own sweep.
 //!
 //! An item has expired when the entry's clock reaches its time, whether or not it has been swept. The sweep only
 //! carries out the consequences: it passes locks on, ends streams and deletes rows.

@@ -209,7 +209,6 @@ fn rows() {
             next_room: RoomId(5),
             dedup_records: 6,
             dedup_oldest_ms: Some(7),
-            dedup_first_period: Since(None),
         },
         "10010102fb2c010405060107",
     );

@@ -189,6 +189,30 @@ fn past_their_share_a_user_is_refused_only_what_would_store_nothing() {
 }
 
 #[test]
+fn past_their_share_a_user_renews_without_a_record() {
+    let mut world = world_at(7);
+    let granted = run(&mut world, 0, "@!1 lock deploy ada ttl=9000").revision;
+    let renewals = [
+        format!("@!1 renew deploy r{}", granted.0),
+        "@!1 stand vote ada ttl=9000".to_owned(),
+    ];
+    for (key, renewal) in renewals.iter().enumerate() {
+        run(&mut world, 0, &format!("{renewal} key=a{key}")).response.unwrap();
+        assert!(run(&mut world, 0, &format!("{renewal} key=a{key}")).replayed);
+    }
+    set_counts(&mut world, SHARE);
+    let rows = key_rows(&world);
+    // The second renewals come after the first ttl.
+    for at_ms in [5000, 10_000] {
+        for renewal in &renewals {
+            let outcome = run(&mut world, at_ms, &format!("{renewal} key=b"));
+            assert!(outcome.response.is_ok() && !outcome.replayed, "{outcome:?}");
+        }
+    }
+    assert_eq!(key_rows(&world), rows);
+}
+
+#[test]
 fn admins_and_services_have_no_share() {
     for role in ["admin", "service"] {
         let mut world = world_at(7);

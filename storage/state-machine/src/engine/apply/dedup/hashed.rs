@@ -69,8 +69,8 @@ fn live_periods(now_ms: u64) -> RangeInclusive<u64> {
 
 /// Returns the live periods, without those that are known to be empty.
 fn used_periods(system: &SystemRow) -> impl Iterator<Item = u64> + use<> {
-    let first = system.dedup_first_period.0;
-    live_periods(system.elapsed_ms).filter(move |period| first.is_some_and(|first| first <= *period))
+    let oldest_ms = system.dedup_oldest_ms;
+    live_periods(system.elapsed_ms).filter(move |period| oldest_ms.is_some_and(|ms| ms <= expires_ms(*period, 0)))
 }
 
 /// A stored record that has not expired.
@@ -181,13 +181,15 @@ impl NewRecord {
             state.put(key.encode(space), KeyedNoOpsRow(count + 1).to_bytes());
             return Ok(None);
         }
+        let wait_s = (DEDUP_PERIOD_MS - now_ms % DEDUP_PERIOD_MS).div_ceil(1000);
         let detail = format!(
             "this request would be refused or change nothing, and you have sent {DEDUP_NO_OPS_MAX} such requests with \
-             an idempotency key: repeat it without a key to get its answer"
+             an idempotency key, which clients add by themselves: they get their usual answers again in {} minutes",
+            wait_s.div_ceil(60)
         );
         Ok(Some(Rejection {
             cause: Since(Some(Cause::Quota)),
-            wait_s: Since(Some((DEDUP_PERIOD_MS - now_ms % DEDUP_PERIOD_MS).div_ceil(1000))),
+            wait_s: Since(Some(wait_s)),
             ..Rejection::new(Code::RateLimited, detail)
         }))
     }
@@ -199,9 +201,10 @@ impl NewRecord {
         system: &mut SystemRow,
         decided: StoredResult,
     ) {
+        let period = system.elapsed_ms / DEDUP_PERIOD_MS;
         let record = Record {
             key: at::KeyedResult {
-                period: system.elapsed_ms / DEDUP_PERIOD_MS,
+                period,
                 caller: self.caller,
                 hash: self.hash,
             },
@@ -212,14 +215,16 @@ impl NewRecord {
             },
         };
         record.put(state, space, decided);
-        schedule_sweep(system);
+        system.dedup_oldest_ms.get_or_insert(expires_ms(period, 0));
     }
 }
 
-/// Makes sure that a sweep follows when all records that exist now have expired.
-pub(crate) fn schedule_sweep(system: &mut SystemRow) {
-    let period = system.elapsed_ms / DEDUP_PERIOD_MS;
-    system.dedup_first_period.0.get_or_insert(period);
+/// Makes the plain records expire with the present period. The key of the command that raises the cluster version is
+/// still recorded as a plain one.
+pub(crate) fn begin<V: View>(context: &mut Context<'_, V>) {
+    let has_records = context.system.dedup_records > 0 || context.key.is_some();
+    context.system.dedup_oldest_ms = has_records.then_some(expires_ms(context.now_ms() / DEDUP_PERIOD_MS, 0));
+    context.persist_clock();
 }
 
 /// Deletes the periods whose records have all expired.
@@ -235,7 +240,8 @@ pub(super) fn sweep<V: View>(state: &mut Overlay<V>, space: SpaceId, system: &mu
         }
         state.delete_range(all.start, live.start);
     }
-    system.dedup_first_period = Since(first_used.into_iter().map(u64::from_be_bytes).min());
+    let first_period = first_used.into_iter().map(u64::from_be_bytes).min();
+    system.dedup_oldest_ms = first_period.map(|period| expires_ms(period, 0));
     Ok(())
 }
 

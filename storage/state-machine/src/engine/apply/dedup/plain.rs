@@ -110,7 +110,7 @@ pub(super) fn delete_all<V: View>(state: &mut Overlay<V>, space: SpaceId, system
             state.delete_range(range.start, range.end);
         }
     }
-    (system.dedup_records, system.dedup_oldest_ms) = (0, None);
+    system.dedup_records = 0;
 }
 
 /// A record whose request has not been decided yet.
