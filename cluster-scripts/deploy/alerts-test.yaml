@@ -17,6 +17,7 @@ tests:
       - {series: 'quorate_disk_low{job="quorate", instance="a"}', values: '0x510'}
       - {series: 'quorate_peer_refused{job="quorate", instance="a", peer="2"}', values: '0x510'}
       - {series: 'quorate_clock_offset_seconds{job="quorate", instance="a"}', values: '-0.5x510'}
+      - {series: 'quorate_clock_jump_seconds{job="quorate", instance="a"}', values: '0x510'}
       - {series: 'quorate_peer_names_unresolved{job="quorate", instance="a"}', values: '0x10 1 0x500'}
       - {series: 'quorate_disk_free_bytes{job="quorate", instance="a"}', values: '100000000000-1000000x510'}
       - {series: 'quorate_state_differs{job="quorate", instance="a", node="2"}', values: '0x510'}
@@ -40,6 +41,7 @@ tests:
     input_series:
       - {series: 'quorate_peer_refused{job="quorate", instance="a", peer="2"}', values: '0 1x9'}
       - {series: 'quorate_clock_offset_seconds{job="quorate", instance="a"}', values: '0 -60x9'}
+      - {series: 'quorate_clock_jump_seconds{job="quorate", instance="a"}', values: '0 -7200x9'}
       - {series: 'quorate_peer_names_unresolved{job="quorate", instance="a"}', values: '0 2x9'}
     alert_rule_test:
       - alertname: QuorateNodeRefused
@@ -55,6 +57,13 @@ tests:
           - exp_labels: {job: quorate, instance: a, severity: warning}
             exp_annotations:
               summary: 'The clock of a differs from those of the other nodes'
+              runbook: 'OPERATIONS.md#a-clock-is-wrong'
+      - alertname: QuorateClockJumped
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: quorate, severity: warning}
+            exp_annotations:
+              summary: 'The time of the cluster has jumped, and will soon count for undo, erasures and old backups'
               runbook: 'OPERATIONS.md#a-clock-is-wrong'
       - alertname: QuorateNamesUnresolved
         eval_time: 7m

@@ -85,6 +85,13 @@ groups:
           summary: 'The clock of {{ $labels.instance }} differs from those of the other nodes'
           runbook: 'OPERATIONS.md#a-clock-is-wrong'
 
+      - alert: QuorateClockJumped
+        expr: max by (job) (abs(quorate_clock_jump_seconds)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'The time of the cluster has jumped, and will soon count for undo, erasures and old backups'
+          runbook: 'OPERATIONS.md#a-clock-is-wrong'
+
       - alert: QuorateNamesUnresolved
         expr: quorate_peer_names_unresolved > 0
         for: 5m

@@ -34,8 +34,10 @@ impl Reading {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Steadiness {
-    /// The process has not run for long enough. The clock may have jumped before it started.
-    Unknown,
+    /// The process has to run for a further `wait`, because the clock may have jumped before it started.
+    Unknown {
+        wait: Duration,
+    },
     /// The time has jumped forward by `by_ms`, which counts after a further `wait`.
     Jumped {
         by_ms: i64,
@@ -79,9 +81,9 @@ impl ClockJumps {
         let accepted = *known.accepted.get_or_insert(Reading { wall_ms, at });
         let earlier_jump = known.jump.take().filter(|jump| jump.agrees_with(wall_ms));
         if accepted.agrees_with(wall_ms) {
-            return match accepted.at.elapsed() >= known.wait {
-                true => Steadiness::Steady,
-                false => Steadiness::Unknown,
+            return match known.wait.saturating_sub(accepted.at.elapsed()) {
+                Duration::ZERO => Steadiness::Steady,
+                wait => Steadiness::Unknown { wait },
             };
         }
         let jump = earlier_jump.unwrap_or(Reading { wall_ms, at });
@@ -124,8 +126,8 @@ mod tests {
             by_ms,
             wait: minutes * MINUTE,
         };
-        assert_eq!(after(0, 0).await, Steadiness::Unknown);
-        assert_eq!(after(9, 0).await, Steadiness::Unknown);
+        assert_eq!(after(0, 0).await, Steadiness::Unknown { wait: 10 * MINUTE });
+        assert_eq!(after(9, 0).await, Steadiness::Unknown { wait: MINUTE });
         assert_eq!(after(1, 59_000).await, Steadiness::Steady);
 
         assert_eq!(after(0, DAY_MS).await, jumped(DAY_MS, 10));

@@ -10,6 +10,9 @@ use super::clock_jumps::{JUMP_MS_MIN, Steadiness};
 use super::time::OFFSET_MAX_MS;
 use crate::node::NodeCore;
 
+/// After a start, a smaller difference from the confirmed time is taken for an outage, and is not reported.
+const REPORTED_AT_START_MS_MIN: u64 = 12 * 3_600_000;
+
 impl<S: StateStore> NodeCore<S> {
     /// Returns the cluster's time, and whether it has run without a jump.
     pub(crate) fn observe_time(&self) -> (u64, Steadiness) {
@@ -34,11 +37,22 @@ impl<S: StateStore> NodeCore<S> {
     /// Returns the size of a jump that does not count yet, and the time until it will. A jump to the confirmed time is a
     /// correction, and is left out.
     pub(crate) fn unconfirmed_jump(&self) -> Option<(i64, Duration)> {
-        let (wall_ms, Steadiness::Jumped { by_ms, wait }) = self.observe_time() else {
-            return None;
-        };
+        let (wall_ms, steadiness) = self.observe_time();
         let elapsed_ms = self.applied.borrow().estimated_ms();
-        (self.confirmed_ms(elapsed_ms)?.abs_diff(wall_ms) >= JUMP_MS_MIN).then_some((by_ms, wait))
+        let ahead_ms = wall_ms.checked_signed_diff(self.confirmed_ms(elapsed_ms)?)?;
+        match steadiness {
+            Steadiness::Jumped { by_ms, wait } if ahead_ms.unsigned_abs() >= JUMP_MS_MIN => Some((by_ms, wait)),
+            // A follower that has restarted may not know how long the leader has been idle.
+            Steadiness::Unknown { wait } if self.leads() && ahead_ms.unsigned_abs() >= REPORTED_AT_START_MS_MIN => {
+                Some((ahead_ms, wait))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether an unconfirmed jump has happened while this process ran. An outage cannot explain that.
+    pub(crate) fn has_seen_jump(&self) -> bool {
+        matches!(self.observe_time().1, Steadiness::Jumped { .. }) && self.unconfirmed_jump().is_some()
     }
 
     /// Writes the time into the log, if it is steady and differs from the confirmed time. This node must be the leader.

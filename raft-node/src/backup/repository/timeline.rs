@@ -56,6 +56,20 @@ pub struct Chain {
 }
 
 impl Chain {
+    /// Returns the time of the newest state, without times that a wrong clock has left in the log.
+    pub fn newest_ms(&self) -> u64 {
+        self.newest_since(self.base.taken_ms)
+    }
+
+    fn newest_since(&self, from_ms: u64) -> u64 {
+        // A chain that ends before it begins ends with a clock that was behind.
+        if self.end_ms >= from_ms {
+            self.end_ms
+        } else {
+            self.complete_ms
+        }
+    }
+
     /// Returns whether the log passes this time, and then goes back to well before it.
     pub fn passes_twice(&self, ms: u64) -> bool {
         const SKEW_MS_MAX: u64 = 5000;
@@ -93,6 +107,10 @@ impl Timeline {
         for segment in &self.segments {
             if segment.first > last_index + 1 {
                 break;
+            }
+            let is_in_base = segment.first.max(segment.last) <= base.index;
+            if is_in_base && segment.complete_ms > base.taken_ms + AHEAD_MS_MAX {
+                continue;
             }
             complete_ms = complete_ms.max(segment.complete_ms);
             if segment.last >= last_index {
@@ -133,14 +151,7 @@ impl Timeline {
             let chain = self.chain(*base);
             let joined = spans.pop_if(|_| last_index >= Some(base.index));
             let from = joined.map_or(base.taken_ms, |span| base.taken_ms.min(*span.start()));
-            // A chain that ends before it begins ends with a clock that was behind.
-            spans.push(
-                from..=if chain.end_ms >= from {
-                    chain.end_ms
-                } else {
-                    chain.complete_ms
-                },
-            );
+            spans.push(from..=chain.newest_since(from));
             last_index = Some(chain.last_index);
         }
         spans
@@ -155,6 +166,9 @@ impl Timeline {
             Until::Entry(index) => base.index <= index,
         };
         let bases = self.bases.iter().rev().filter(begins_before);
+        // A base with too early a date has later writes than one that is closer to the time.
+        let closest_ms = bases.clone().map(|base| base.taken_ms).max();
+        let bases = bases.skip_while(move |base| matches!(until, Until::Time(_)) && Some(base.taken_ms) != closest_ms);
         let newest_index = bases.clone().next().map_or(0, |base| base.index);
         let reaches = move |chain: &Chain| match until {
             Until::Latest | Until::Readable | Until::Purge(_) | Until::Revision(_) => chain.last_index >= newest_index,
@@ -223,6 +237,9 @@ mod tests {
         let mut written = timeline(&[2, 7], &[(1, 4), (5, 6), (7, 9)], Some((9, 500)));
         written.segments[1].complete_ms = FUTURE;
         assert_eq!(written.spans(), [20..=500]);
+        assert_eq!(written.newest().unwrap().complete_ms, 500);
+        assert_eq!(written.chain(written.bases[0]).newest_ms(), 500);
+        assert!(bases_for(&written, Until::Time(501)).is_empty());
         written.bases[1].taken_ms = FUTURE;
         assert_eq!(written.spans(), [20..=500]);
 
@@ -234,6 +251,15 @@ mod tests {
         (behind.bases[0].taken_ms, behind.segments[0].complete_ms) = (FUTURE, FUTURE + 9);
         assert_eq!(behind.spans(), [FUTURE..=FUTURE + 9]);
         assert_eq!(bases_for(&behind, Until::Time(FUTURE + 5)), [2]);
+    }
+
+    #[test]
+    fn a_restore_to_a_time_skips_a_base_with_too_early_a_date() {
+        let mut timeline = timeline(&[2, 5, 8], &[(1, 9)], None);
+        timeline.bases[1].taken_ms = 1;
+        assert_eq!(bases_for(&timeline, Until::Time(30)), [2]);
+        assert_eq!(bases_for(&timeline, Until::Time(85))[0], 8);
+        assert_eq!(bases_for(&timeline, Until::Revision(6))[0], 5);
     }
 
     #[test]

@@ -1,7 +1,6 @@
 //! Decides when a base, a proof and a removal are due. They run in one task, so they never overlap.
 
 use std::convert::Infallible;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use quorate_cli::terminal::exit::Failure;
@@ -72,9 +71,9 @@ impl Worker<'_> {
                 .iter()
                 .filter(|base| Some(base.index) == bases.last().map(|it| it.index));
             // A restore to a time would stop at the first entry from the future, so it needs a base after that entry.
-            let is_log_ahead = self.highest_ms.load(Ordering::Relaxed) >= now_ms + AHEAD_MS_MAX;
+            let is_log_ahead = self.copied.borrow().highest.0 >= now_ms + AHEAD_MS_MAX;
             // A base or a proof with a wrong date would count for too long, or not long enough.
-            let has_jumped = self.core.unconfirmed_jump().is_some();
+            let has_jumped = self.core.has_seen_jump();
             let is_old = (is_log_ahead || !newest.any(is_recent)) && !has_jumped;
             let mut is_due = !self.copied.borrow().has_base || replaces_damaged || is_old;
             if !is_due {
@@ -120,8 +119,11 @@ impl Worker<'_> {
     }
 
     fn publish(&self, bases: &[Base]) {
+        let ahead_ms = self.now_ms() + AHEAD_MS_MAX;
+        let newest = bases.iter().rfind(|base| base.taken_ms < ahead_ms).or(bases.last());
         let progress = &mut self.core.scheduled.status().progress;
-        progress.base_ms = bases.last().map(|base| base.taken_ms);
-        progress.proven_ms = bases.iter().filter_map(|base| base.proven_ms).max();
+        progress.base_ms = newest.map(|base| base.taken_ms);
+        let proofs = bases.iter().filter_map(|base| base.proven_ms);
+        progress.proven_ms = proofs.filter(|ms| *ms < ahead_ms).max();
     }
 }

@@ -97,7 +97,12 @@ impl Worker<'_> {
             };
             self.repository.put_segment(segment, &entries).await?;
             self.recorded_ms.store(segment.complete_ms, Ordering::Relaxed);
-            self.highest_ms.fetch_max(segment.complete_ms, Ordering::Relaxed);
+            let times = entries
+                .iter()
+                .filter_map(|entry| Some((entry.wall_ms()?, entry.id.index)));
+            let highest = times.fold((segment.complete_ms, last), Ord::max);
+            self.copied
+                .send_modify(|copied| copied.highest = copied.highest.max(highest));
             (copied.next, copied.complete_ms) = (last + 1, segment.complete_ms);
             self.advance(copied.next, copied.complete_ms);
         }

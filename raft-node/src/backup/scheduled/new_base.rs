@@ -104,10 +104,14 @@ impl Worker<'_> {
         timeout(LOG_WAIT_MAX, reached).await.map_err(late)?;
         self.repository.put_base(&base, &manifest).await?;
         self.damaged().clear();
-        self.copied.send_modify(|copied| copied.has_base = true);
+        self.copied.send_modify(|copied| {
+            copied.has_base = true;
+            if copied.highest.1 <= base.index {
+                copied.highest = (base.taken_ms, base.index);
+            }
+        });
         self.uploads_ms.fetch_max(base.taken_ms, Ordering::Relaxed);
         self.recorded_ms.fetch_max(base.taken_ms, Ordering::Relaxed);
-        self.highest_ms.store(base.taken_ms, Ordering::Relaxed);
         self.publish_restorable();
         let seconds = began.elapsed().as_secs();
         tracing::info!(

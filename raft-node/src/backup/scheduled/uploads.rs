@@ -206,6 +206,7 @@ mod tests {
         next: 1,
         complete_ms: 7,
         has_base: true,
+        highest: (0, 0),
     };
 
     fn content(bytes: u64) -> Content {

@@ -92,6 +92,8 @@ pub(super) struct Copied {
     pub(super) complete_ms: u64,
     /// Whether the log follows a base without a gap.
     pub(super) has_base: bool,
+    /// The latest time in the log after the newest base, and the entry that has it. The clock may have gone back since.
+    pub(super) highest: (u64, u64),
 }
 
 pub(super) struct Worker<'a> {
@@ -106,8 +108,6 @@ pub(super) struct Worker<'a> {
     pub(super) uploads_ms: AtomicU64,
     /// The newest time that a segment, a base or the head names. A restore refuses later ones, even if nobody wrote.
     pub(super) recorded_ms: AtomicU64,
-    /// The latest time of the log since the newest base, also if the clock has been set back since.
-    pub(super) highest_ms: AtomicU64,
     /// While a removal runs: the contents that were uploaded since it began, which it must spare.
     pub(super) spared: Mutex<Option<HashSet<Name>>>,
     /// The contents that a proof has found damaged. The lock is never held across an await.
@@ -151,6 +151,9 @@ impl<'a> Worker<'a> {
             next: chain.as_ref().map_or(applied.index(), |chain| chain.last_index) + 1,
             complete_ms: chain.as_ref().map_or(0, |chain| chain.end_ms),
             has_base: chain.is_some(),
+            highest: chain
+                .as_ref()
+                .map_or((0, 0), |chain| (chain.complete_ms, chain.last_index)),
         };
         Ok(Self {
             node,
@@ -161,7 +164,6 @@ impl<'a> Worker<'a> {
             uploads_revision: AtomicU64::new(stored.unwrap_or(applied.revision.0)),
             uploads_ms: AtomicU64::new(lagging_ms.unwrap_or(copied.complete_ms)),
             recorded_ms: AtomicU64::new(copied.complete_ms),
-            highest_ms: AtomicU64::new(chain.map_or(0, |chain| chain.complete_ms)),
             spared: Mutex::default(),
             damaged: Default::default(),
         })

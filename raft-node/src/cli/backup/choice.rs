@@ -103,7 +103,7 @@ impl<'a> Source<'a> {
         if choice.until.is_none() && choice.cluster.is_none() {
             let newest_ms = found
                 .iter()
-                .filter_map(|(timeline, _)| Some(timeline.newest()?.complete_ms))
+                .filter_map(|(timeline, _)| Some(timeline.newest()?.newest_ms()))
                 .max();
             let is_newer = |time: Timestamp| Some(time.as_millisecond().unsigned_abs()) > newest_ms;
             if found.is_empty() || newest_taken_at(destination).await?.is_some_and(is_newer) {
@@ -148,7 +148,7 @@ fn pick(
     let lifetime = |timeline: &Timeline| {
         (
             timeline.bases[0].taken_ms,
-            timeline.newest().map_or(0, |it| it.complete_ms),
+            timeline.newest().map_or(0, |it| it.newest_ms()),
         )
     };
     let newest = found.iter().max_by_key(|(timeline, _)| lifetime(timeline).1);
@@ -164,7 +164,7 @@ fn pick(
         timeline
             .chains_to(until)
             .next()
-            .map(|it| (it.base.revision, it.complete_ms))
+            .map(|it| (it.base.revision, it.newest_ms()))
     };
     found
         .into_iter()

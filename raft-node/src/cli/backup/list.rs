@@ -214,12 +214,16 @@ impl List {
 fn check_recent(listed: &Listed, within: Option<Duration>, now: Timestamp) -> Result<(), Failure> {
     let check = |times: Vec<&String>, age_max: Duration, what: &str| {
         let times = times.iter().filter_map(|time| time.parse::<Timestamp>().ok());
+        let has_any = times.clone().next().is_some();
         let newest = times.filter(|time| *time <= now + AHEAD_MAX).max();
         match newest.map(|time| Duration::try_from(now.duration_since(time)).unwrap_or_default()) {
             Some(newest) if newest <= within.unwrap_or(age_max) => Ok(()),
             Some(newest) => Err(Failure::unhealthy(format!(
                 "there is no recent {what}: the newest time that can be restored is {} old",
                 age(newest.as_secs())
+            ))),
+            None if has_any => Err(Failure::not_found(format!(
+                "the newest {what} is dated in the future: check the clocks of the nodes and of this machine"
             ))),
             None => Err(Failure::not_found(format!("there is no {what} that can be restored"))),
         }

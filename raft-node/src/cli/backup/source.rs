@@ -156,7 +156,7 @@ impl<'a> Source<'a> {
                     }
                     let at_ms = match until {
                         Until::Time(ms) => ms,
-                        Until::Latest => chain.complete_ms.max(reached.written_ms),
+                        Until::Latest => chain.newest_ms().max(reached.written_ms),
                         Until::Readable | Until::Purge(_) | Until::Revision(_) | Until::Entry(_) => reached.written_ms,
                     };
                     let (revision, base) = (reached.revision, Some(chain.base));

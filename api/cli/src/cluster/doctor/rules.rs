@@ -103,7 +103,7 @@ fn check_clock_jump(examination: &Examination, found: &mut Findings) {
                 age(by_s.abs().round() as u64),
                 age(wait_s.ceil() as u64)
             ),
-            "If the new time is wrong, correct the clocks before then. Otherwise do nothing.",
+            "If the new time is wrong, correct the clocks before then. If the cluster was only off or suspended, do nothing.",
         );
     }
 }

@@ -81,7 +81,7 @@ mod long {
     /// Sets the clock, and waits until the doctor does or does not report a jump.
     async fn jump(cluster: &Cluster, offset_s: i64, report: Option<&str>) {
         cluster.set_clock(1, offset_s).unwrap();
-        eventually("the doctor has seen the time", WAIT_LIMIT, async || {
+        eventually("the doctor has seen the time", 2 * WAIT_LIMIT, async || {
             let found = cluster
                 .expect(1, Call::get("/v1/cluster/doctor"), 200)
                 .await?
@@ -128,10 +128,28 @@ mod long {
         quorate(cluster, &["room", "undelete", "plans"], 0).await;
     }
 
-    /// A deletion can be undone for 80 s, and a jump counts after 10 s.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_start_with_a_wrong_clock_is_reported_and_ends_no_undo() {
+        let Some(site) = site_with_a_deletion("a_start_with_a_wrong_clock_is_reported_and_ends_no_undo", &[]).await
+        else {
+            return;
+        };
+        let cluster = &site.cluster;
+        cluster.kill(1).await.unwrap();
+        cluster.set_clock(1, 3 * DAY_S).unwrap();
+        cluster.restart(1).unwrap();
+        cluster.wait_all_ready().await.unwrap();
+        jump(cluster, 3 * DAY_S, Some("the time has jumped forward by 3 days")).await;
+        // This command makes the deletions final whose time is over.
+        quorate(cluster, &["undo", "time", "23h"], 0).await;
+        jump(cluster, 0, None).await;
+        quorate(cluster, &["room", "undelete", "plans"], 0).await;
+    }
+
+    /// A deletion can be undone for 160 s, and a jump counts after 20 s.
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn a_jump_that_lasts_counts() {
-        let Some(site) = site_with_a_deletion("a_jump_that_lasts_counts", &["--erase-within", "160s"]).await else {
+        let Some(site) = site_with_a_deletion("a_jump_that_lasts_counts", &["--erase-within", "320s"]).await else {
             return;
         };
         let cluster = &site.cluster;
