@@ -5,6 +5,7 @@ mod preference;
 pub(crate) mod preferred;
 
 use std::sync::Mutex;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use openraft::Instant as _;
@@ -38,6 +39,8 @@ pub(super) struct Leadership {
     pub(super) preferred: Mutex<Preferred>,
     pub(super) clock: Clock,
     pub(super) forwarded: ForwardedWrites,
+    /// Set until a node that replaces itself has caught up with its leader for the first time.
+    pub(super) is_rejoining: AtomicBool,
 }
 
 impl<S: StateStore> Consensus<S> {

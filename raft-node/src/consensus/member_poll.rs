@@ -1,11 +1,13 @@
 //! How far the members are, and this node's own status.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::join_all;
 use openraft::async_runtime::WatchReceiver;
 use openraft::{Instant as _, ServerState};
+use quorate_service::replica::ReplicaError;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
@@ -167,6 +169,23 @@ impl<S: StateStore> Consensus<S> {
         if applied + LAG_ENTRIES_MAX < committed {
             return Err(format!("it has applied {applied} of {committed} committed entries"));
         }
-        self.reports.behind(now.log_id).map_or(Ok(()), Err)
+        self.reports.behind(now.log_id).map_or(Ok(()), Err)?;
+        self.leadership.is_rejoining.store(false, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Notes that this node takes the place of a member if its log is empty.
+    pub(crate) fn expect_rejoin(&self) {
+        self.leadership
+            .is_rejoining
+            .store(self.machine.tail.is_none(), Ordering::Relaxed);
+    }
+
+    /// Clients keep coming to the address of a node that replaces itself. They must not wait for its snapshot.
+    pub(super) fn check_rejoined(&self) -> Result<(), ReplicaError> {
+        match self.leadership.is_rejoining.load(Ordering::Relaxed) {
+            true => self.check_current().map_err(ReplicaError::NotReady),
+            false => Ok(()),
+        }
     }
 }

@@ -172,6 +172,7 @@ impl<S: StateStore> Consensus<S> {
                 preferred: Default::default(),
                 clock,
                 forwarded: Default::default(),
+                is_rejoining: false.into(),
             },
             failover: Failover::new(metrics.elections.clone()).with_timers_of(config),
             round_trips,

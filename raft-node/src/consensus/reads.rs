@@ -44,6 +44,7 @@ impl<S: StateStore> Consensus<S> {
         self.health.check_usable().map_err(ReplicaError::NotReady)?;
         match options.min_position {
             Some(min) if min.epoch != self.applied.borrow().epoch => Err(ReplicaError::PositionExpired),
+            _ if options.level == Level::Linearizable => self.check_rejoined(),
             _ => Ok(()),
         }
     }

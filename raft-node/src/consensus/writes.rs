@@ -39,6 +39,7 @@ const OWN_TIMEOUT: Duration = Duration::from_secs(5);
 impl<S: StateStore> Consensus<S> {
     /// Writes a client's command, and waits until the leader has applied it.
     pub(crate) async fn write(&self, envelope: Envelope, options: WriteOptions) -> Result<WriteResult, ReplicaError> {
+        self.check_rejoined()?;
         let encoded = envelope.encode();
         let needed = version::needed_by(&envelope, &encoded);
         self.await_version(needed, Instant::from_std(options.deadline)).await?;

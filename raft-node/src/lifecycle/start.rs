@@ -39,8 +39,10 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     parts: Parts<L, S>,
     stop_peers: CancellationToken,
 ) -> anyhow::Result<Arc<NodeCore<S>>> {
-    let may_rejoin = matches!(joining, JoinMode::AtOwnAddress | JoinMode::Enrolled { .. }) && !config.join.is_empty();
-    let subjects = Subjects::build(config, &parts, on_disk, may_rejoin).await?;
+    let subjects = Subjects::build(config, &parts, on_disk).await?;
+    if matches!(joining, JoinMode::AtOwnAddress | JoinMode::Enrolled { .. }) && !config.join.is_empty() {
+        subjects.consensus.expect_rejoin();
+    }
     subjects.start(config, &parts);
     let (consensus, node) = (subjects.consensus.clone(), Arc::new(NodeCore::new(subjects)));
 

@@ -31,10 +31,7 @@ use crate::peers::admin::AdminRequest;
 
 impl<S: StateStore> Replica for NodeCore<S> {
     fn write(&self, envelope: Envelope, options: WriteOptions) -> BoxFuture<'_, Result<WriteResult, ReplicaError>> {
-        Box::pin(async move {
-            self.subjects.readiness.check_rejoined()?;
-            self.subjects.consensus.write(envelope, options).await
-        })
+        Box::pin(self.subjects.consensus.write(envelope, options))
     }
 
     fn read<'a>(
@@ -47,9 +44,6 @@ impl<S: StateStore> Replica for NodeCore<S> {
                 consensus, readiness, ..
             } = &self.subjects;
             consensus.check_readable(&options)?;
-            if options.level == Level::Linearizable {
-                readiness.check_rejoined()?;
-            }
             consensus.await_level(&options).await?;
             // The entries that this request has waited for may require accounts.
             readiness.check_accounts().map_err(ReplicaError::NotReady)?;

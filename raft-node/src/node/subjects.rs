@@ -67,10 +67,10 @@ pub(crate) struct Subjects<S: StateStore> {
 }
 
 impl<S: StateStore> Subjects<S> {
-    /// `on_disk` is `None` if the stores are in memory. For `may_rejoin`, see [`Readiness::new`].
+    /// `on_disk` is `None` if the stores are in memory.
     #[rustfmt::skip] // One subject a line.
     pub(crate) async fn build<L: LogStore>(
-        config: &Config, parts: &Parts<L, S>, on_disk: Option<&OnDisk>, may_rejoin: bool,
+        config: &Config, parts: &Parts<L, S>, on_disk: Option<&OnDisk>,
     ) -> anyhow::Result<Self> {
         let (consensus, integrity) = open_consensus(config, parts, on_disk).await?;
         let handle = || consensus.clone();
@@ -79,7 +79,7 @@ impl<S: StateStore> Subjects<S> {
         let (backups, registry) = (Backups::default(), on_disk.map(|it| it.registry.clone()).unwrap_or_default());
 
         let verifier = Verifier::new(handle(), integrity.clone());
-        let readiness = Arc::new(Readiness::new(handle(), integrity.clone(), config, may_rejoin));
+        let readiness = Arc::new(Readiness::new(handle(), integrity.clone(), config));
         let scheduled = Arc::new(Scheduled::new(handle(), with_state.map(OnDisk::backup_settings), backups.clone()));
         let files = with_state.map(|it| it.files(handle(), &readiness, &scheduled, &parts.metrics)).transpose()?;
         let checks = Box::new(FilesAndState { verifier: verifier.clone(), files: files.clone() });

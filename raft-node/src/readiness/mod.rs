@@ -5,9 +5,8 @@ mod first_version;
 mod own_auth;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
-use quorate_service::replica::ReplicaError;
 use quorate_storage::state::StateStore;
 
 use self::own_auth::OwnAuth;
@@ -21,18 +20,10 @@ pub(crate) struct Readiness<S: StateStore> {
     pub(crate) own_auth: OwnAuth,
     /// Set while a node of a new cluster may wait for the version to rise. See `first_version`.
     may_await_version: AtomicBool,
-    /// Set until a node that replaces itself is ready for the first time.
-    is_rejoining: AtomicBool,
 }
 
 impl<S: StateStore> Readiness<S> {
-    /// `may_rejoin` says that the node takes the place of a member if its log is empty.
-    pub(crate) fn new(
-        consensus: Arc<Consensus<S>>,
-        integrity: Arc<Integrity>,
-        config: &Config,
-        may_rejoin: bool,
-    ) -> Self {
+    pub(crate) fn new(consensus: Arc<Consensus<S>>, integrity: Arc<Integrity>, config: &Config) -> Self {
         let tail = consensus.machine.tail;
         Self {
             // Entry 0 only names the first members, so a node with a later entry has been restarted, and does not wait.
@@ -40,7 +31,6 @@ impl<S: StateStore> Readiness<S> {
             consensus,
             integrity,
             own_auth: OwnAuth::new(config),
-            is_rejoining: (may_rejoin && tail.is_none()).into(),
         }
     }
 
@@ -55,9 +45,7 @@ impl<S: StateStore> Readiness<S> {
         if self.awaits_version() {
             return Err("the new cluster has not raised its version yet".to_owned());
         }
-        self.check_may_serve()?;
-        self.is_rejoining.store(false, Ordering::Relaxed);
-        Ok(())
+        self.check_may_serve()
     }
 
     /// Returns why this node does not count as working.
@@ -73,13 +61,5 @@ impl<S: StateStore> Readiness<S> {
                 .or_else(|| self.check_accounts().err())
                 .or_else(|| self.consensus.reports.behind(applied)),
         }
-    }
-
-    /// Clients keep coming to the address of a node that replaces itself. They must not wait for its snapshot.
-    pub(crate) fn check_rejoined(&self) -> Result<(), ReplicaError> {
-        if self.is_rejoining.load(Ordering::Relaxed) {
-            self.check().map_err(ReplicaError::NotReady)?;
-        }
-        Ok(())
     }
 }

@@ -140,10 +140,7 @@ impl<S: StateStore> Files<S> {
             deadline: Instant::now() + RECORD_TIMEOUT,
             redirect: false,
         };
-        let write = async {
-            self.readiness.check_rejoined()?;
-            self.consensus.write(command, options).await
-        };
+        let write = self.consensus.write(command, options);
         let not_recorded = |why: &str| Err(WriteError::NotRecorded(why.to_owned()));
         match write.await.map(|written| written.outcome) {
             Ok(outcome) if is_skipped(&outcome) => not_recorded("the command has failed"),
