@@ -162,12 +162,11 @@ impl<S: StateStore> Repair<S> {
 
     /// Fails unless this node needs a refill, and its log has the entries after `last`.
     fn check_refill(&self, last: Option<LogId>) -> Result<(), String> {
-        let dir = self.integrity.dir.as_ref();
-        let stored = dir.and_then(|dir| block_in_place(|| dir.applied()));
         if !self.integrity.lacks_state || self.consensus.state.installed().is_some() {
             return Err("no refill is needed".to_owned());
         }
-        match stored {
+        let dir = self.integrity.dir.as_ref();
+        match dir.and_then(|dir| block_in_place(|| dir.applied())) {
             Some(stored) if stored.last <= last => Ok(()),
             _ => Err("the snapshot for the refill is too old".to_owned()),
         }
