@@ -309,11 +309,13 @@ pub(crate) mod raft_names {
     #[doc(inline)]
     pub use crate::consensus::adapters::{config, log_store};
     #[doc(inline)]
+    pub use crate::consensus::proposer;
+    #[doc(inline)]
     pub use crate::consensus::reads::read_index;
     #[doc(inline)]
     pub use crate::consensus::state_machine::watchers;
     #[doc(inline)]
-    pub use crate::consensus::{batching, proposer};
+    pub use crate::peers::batching;
     pub mod compaction {
         pub use super::super::with_core::keep_log_bounded;
         pub use crate::consensus::compaction::{CompactionTrigger, LogBounds};

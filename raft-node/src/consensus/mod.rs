@@ -19,7 +19,6 @@
 pub mod adapters;
 pub(crate) mod admin;
 mod answers;
-pub mod batching;
 pub mod compaction;
 pub mod disk;
 pub(crate) mod events;

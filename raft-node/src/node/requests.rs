@@ -48,7 +48,8 @@ impl<S: StateStore> Handler for NodeCore<S> {
                         request => answer(&self.subjects, &*self, peer, request).await,
                     }
                 };
-                caller.while_allowed(serve_requests(wire, answer)).await;
+                let served = serve_requests(wire, caller.hello.purpose, answer);
+                caller.while_allowed(served).await;
             }
         }
     }

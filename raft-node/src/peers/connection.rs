@@ -12,6 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use super::batching::Batching;
 use super::frame::{Frame, Purpose, Reply, Request, decode_frame, encode_frame};
 use super::handshake::{HANDSHAKE_TIMEOUT, HandshakeError, PeerInfo, Wire, handshake_outgoing};
 use super::pool::Pool;
@@ -115,10 +116,10 @@ impl Connection {
         within: Duration,
     ) -> Result<Self, DialError> {
         let (wire, greeted) = dial_and_handshake(addr, pool, to, purpose, within).await?;
-        Ok(Self::start(wire, greeted))
+        Ok(Self::start(wire, greeted, purpose))
     }
 
-    pub(super) fn start(wire: Wire, greeted: PeerInfo) -> Self {
+    pub(super) fn start(wire: Wire, greeted: PeerInfo, purpose: Purpose) -> Self {
         let (mut sink, stream) = wire.split();
         let (send, mut queue) = mpsc::channel::<Bytes>(SEND_QUEUE_FRAMES);
         let pending = Pending::default();
@@ -128,7 +129,7 @@ impl Connection {
         tokio::spawn(async move {
             tokio::select! {
                 () = stop.cancelled() => {}
-                result = write_frames(&mut sink, &mut queue) => if let Err(error) = result {
+                result = write_frames(&mut sink, &mut queue, purpose) => if let Err(error) = result {
                     tracing::debug!(%error, "writing to a peer failed");
                 },
             }
@@ -224,8 +225,13 @@ impl Drop for PendingCallGuard<'_> {
 pub(super) async fn write_frames(
     sink: &mut SplitSink<Wire, Bytes>,
     queue: &mut mpsc::Receiver<Bytes>,
+    purpose: Purpose,
 ) -> std::io::Result<()> {
     while let Some(frame) = queue.recv().await {
+        // Forwarded writes and their replies are many and small. A write to the socket costs more than each of them.
+        if purpose == Purpose::Forward {
+            Batching::let_grow(|| queue.len(), SEND_QUEUE_FRAMES).await;
+        }
         sink.feed(frame).await?;
         // Send all other queued frames with the same flush.
         while let Ok(frame) = queue.try_recv() {

@@ -324,7 +324,7 @@ impl Pool {
         slot.dialling = None;
         slot.record_dial(to, purpose, &dialled);
         let (wire, greeted) = dialled.map_err(|error| error.to_string())?;
-        let connection = Arc::new(Connection::start(wire, greeted));
+        let connection = Arc::new(Connection::start(wire, greeted, purpose));
         slot.connection = Some(connection.clone());
         Ok(connection)
     }

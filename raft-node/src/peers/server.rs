@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::confirmed::Refusal;
 use super::connection::write_frames;
-use super::frame::{Frame, Reply, Request, decode_frame, encode_frame};
+use super::frame::{Frame, Purpose, Reply, Request, decode_frame, encode_frame};
 use super::handshake::{HANDSHAKE_TIMEOUT, HandshakeError, Hello, Wiped, Wire, handshake_incoming};
 use super::member_list::{IdentityError, MemberList};
 use super::pool::Pool;
@@ -158,10 +158,10 @@ async fn wait_until_disallowed(member_list: &MemberList, hello: &Hello) -> Ident
 }
 
 /// Spawns a task that writes frames from a bounded queue to the socket. The task ends with the connection.
-pub(crate) fn spawn_writer(mut sink: futures::stream::SplitSink<Wire, Bytes>) -> mpsc::Sender<Bytes> {
+pub(crate) fn spawn_writer(mut sink: futures::stream::SplitSink<Wire, Bytes>, purpose: Purpose) -> mpsc::Sender<Bytes> {
     let (tx, mut rx) = mpsc::channel::<Bytes>(REPLY_QUEUE_FRAMES);
     tokio::spawn(async move {
-        if let Err(error) = write_frames(&mut sink, &mut rx).await {
+        if let Err(error) = write_frames(&mut sink, &mut rx, purpose).await {
             tracing::debug!(%error, "writing to a peer failed");
         }
     });
@@ -186,12 +186,15 @@ pub(crate) async fn next_request(
 }
 
 /// Serves requests concurrently, and sends each reply as soon as it is ready.
-pub(crate) async fn serve_requests<F>(wire: Wire, answer: impl FnOnce(Request) -> F + Clone + Send + 'static)
-where
+pub(crate) async fn serve_requests<F>(
+    wire: Wire,
+    purpose: Purpose,
+    answer: impl FnOnce(Request) -> F + Clone + Send + 'static,
+) where
     F: Future<Output = Reply> + Send,
 {
     let (sink, mut stream) = wire.split();
-    let replies = spawn_writer(sink);
+    let replies = spawn_writer(sink, purpose);
     let in_progress = Arc::new(Semaphore::new(REQUESTS_MAX));
     while let Some(frame) = next_request(&mut stream).await {
         let Ok(permit) = in_progress.clone().acquire_owned().await else {

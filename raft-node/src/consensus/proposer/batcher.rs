@@ -20,11 +20,11 @@ use super::heavy::{QUIET, Shares};
 use super::weight::{ENTRY_ROWS_MAX, Weight};
 use super::{Answer, PROPOSED, ProposeError, QUEUED, QueuedCommand, refuse};
 use crate::clock::Clock;
-use crate::consensus::batching::Batching;
 use crate::consensus::proposer::large_commands::LargePermit;
 use crate::consensus::proposer::pacing::Pacing;
 use crate::consensus::state_machine::{AppliedState, Raft};
 use crate::metrics::ProposalMetrics;
+use crate::peers::batching::Batching;
 use crate::raft::types::Payload;
 
 /// So many commands about fill an entry, and wait for no further ones.

@@ -17,7 +17,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 
 use crate::consensus::NOT_CONFIRMED;
-use crate::consensus::batching::Batching;
+use crate::peers::batching::Batching;
 use crate::tasks::spawn_critical;
 
 /// The maximum number of reads that wait for the next round. Beyond it, reads are refused with 429. It exceeds the
@@ -109,13 +109,7 @@ async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round:
         if readers.is_empty() || !is_due {
             continue;
         }
-        let mut batching = Batching::default();
-        loop {
-            tokio::task::yield_now().await;
-            if !batching.goes_on(waiting.len(), QUEUE_READS_MAX) {
-                break;
-            }
-        }
+        Batching::let_grow(|| waiting.len(), QUEUE_READS_MAX).await;
         // Collect all waiting reads before the round begins. A round is valid only for reads that arrived before it.
         readers.extend(std::iter::from_fn(|| waiting.try_recv().ok()).take(QUEUE_READS_MAX));
         reads_in_flight += readers.len();

@@ -12,7 +12,7 @@ use quorate_storage::transfer::SnapshotDir;
 
 use super::receiver::Receiver;
 use crate::consensus::Consensus;
-use crate::peers::frame::{Frame, Reply, Request, encode_frame};
+use crate::peers::frame::{Frame, Purpose, Reply, Request, encode_frame};
 use crate::peers::handshake::Wire;
 use crate::peers::server::{admit, next_request, spawn_writer};
 use crate::raft::types::to_stored_log_id;
@@ -51,7 +51,7 @@ impl<S: StateStore> Consensus<S> {
     /// Serves a connection for snapshots, one request at a time.
     pub(crate) async fn serve_snapshots(&self, wire: Wire, sender: u64, checks: &dyn SnapshotChecks) {
         let (sink, mut stream) = wire.split();
-        let replies = spawn_writer(sink);
+        let replies = spawn_writer(sink, Purpose::Snapshot);
         let mut session = Session {
             receiver: Receiver::new(self.incoming_dir().to_owned(), self.pool.transfers.clone()),
             consensus: self,

@@ -1,5 +1,5 @@
 //! Lets work accumulate into batches. This is used where a hundred items cost hardly more than one: for the commands in
-//! a log entry, and for the reads that one round of heartbeats confirms.
+//! a log entry, for the reads that one round of heartbeats confirms, and for the forwarded writes in a network packet.
 
 /// The maximum number of times that a task yields to let its batch grow.
 const YIELDS_MAX: u32 = 4;
@@ -23,6 +23,15 @@ impl Batching {
         self.yields += 1;
         self.seen = waiting;
         grew && self.yields < YIELDS_MAX && waiting < enough
+    }
+
+    /// Yields as long as the number of `waiting` items grows.
+    pub(crate) async fn let_grow(waiting: impl Fn() -> usize, enough: usize) {
+        let mut batching = Self::default();
+        tokio::task::yield_now().await;
+        while batching.goes_on(waiting(), enough) {
+            tokio::task::yield_now().await;
+        }
     }
 }
 
