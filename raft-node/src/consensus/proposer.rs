@@ -3,6 +3,7 @@
 
 pub(crate) mod apply_times;
 mod batcher;
+mod cpu_shortage;
 mod flow;
 mod heavy;
 mod large_commands;
@@ -177,6 +178,11 @@ impl Proposer {
     pub(crate) fn with_apply_times(self, times: ApplyTimes) -> Self {
         self.flow.lock().apply_times = times;
         self
+    }
+
+    /// Lets the spacing of entries follow the load of this machine.
+    pub(crate) fn follow_cpu_load(&self) {
+        self.flow.lock().measures_cpu = true;
     }
 
     /// Sets the round trip to a majority, which the window of entries in flight follows.

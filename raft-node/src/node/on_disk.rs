@@ -69,6 +69,8 @@ impl OnDisk {
             consensus: handle(), dir: dir.clone(), audit: None, _exiting: exiting.clone().drop_guard(), indexer: None,
         };
 
+        node.consensus.proposer.follow_cpu_load();
+
         node.repair.start(dir.clone(), &self.mode, self.restart.clone());
         scrub::spawn(&node.verifier, &node.compactor, log, dir, config, options.repair, registry)
             .context("failed to set up the metrics of repairs")?;

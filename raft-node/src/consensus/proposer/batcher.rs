@@ -15,6 +15,7 @@ use quorate_storage::state::StateStore;
 use tokio::sync::{Notify, OwnedSemaphorePermit, mpsc, watch};
 use tokio::time::Instant;
 
+use super::cpu_shortage::CpuShortage;
 use super::flow::{MIXED_ROWS_MAX, SharedFlow};
 use super::heavy::{QUIET, Shares};
 use super::weight::{ENTRY_ROWS_MAX, Weight};
@@ -60,7 +61,7 @@ struct Flight {
 
 impl<S: StateStore> Batcher<S> {
     pub(super) async fn run(mut self) {
-        let mut in_flight = FuturesUnordered::new();
+        let (mut in_flight, mut cpu_shortage) = (FuturesUnordered::new(), CpuShortage::new());
         let (mut batching, mut pacing, mut was_heavy) = (Batching::default(), Pacing::default(), false);
         loop {
             let now = Instant::now();
@@ -96,7 +97,10 @@ impl<S: StateStore> Batcher<S> {
                     let (payload, answers, weights) = self.pack(taken, now);
                     let flight = Flight { commands: answers.len(), rows, weights, heavy };
                     self.flow.lock().window.on_proposal(rows, now);
-                    pacing.on_proposal(flight.commands, now);
+                    if self.flow.lock().measures_cpu {
+                        cpu_shortage.measure(now);
+                    }
+                    pacing.on_proposal(flight.commands, cpu_shortage.value(), now);
                     if let Some(payload) = payload {
                         self.metrics.packed.observe(flight.commands as f64);
                         in_flight.push(propose(self.raft.clone(), payload, answers).map(move |index| (flight, index)));

@@ -34,6 +34,8 @@ pub(super) struct Flow<T> {
     pub(super) measured: Measured,
     pub(super) store_pause: Option<Weak<StorePause>>,
     pub(super) last_commit: Option<Instant>,
+    /// It is off in a simulation, which must not depend on its machine.
+    pub(super) measures_cpu: bool,
     /// The rows of the larger commands that `light` has taken since it was last empty.
     mixed_rows: u32,
     /// Who has sent the last commands of at least [`REPEATED_ROWS_MIN`] rows, and when.
@@ -94,6 +96,7 @@ impl<T> SharedFlow<T> {
             measured: Measured::default(),
             store_pause: None,
             last_commit: None,
+            measures_cpu: false,
             mixed_rows: 0,
             recent: VecDeque::new(),
             busy_until: now,
