@@ -89,7 +89,7 @@ class AsyncQuorate:
     @property
     def node(self) -> str:
         """The URL of the node that answered last."""
-        return self._api.transport.nodes.preferred.url
+        return self._api.transport.nodes.answered_last.url
 
     async def sign_in(
         self, user: str, password: str, *, code: str | None = None, device: str | None = None

@@ -88,7 +88,10 @@ class AsyncFiles:
 
     async def link(self, id: str) -> str:
         """Returns a URL of the file that works without a token for 15 minutes."""
-        response, node = await self._api.send(self._api.build("POST", f"/v1/files/{segment(id)}/link"))
+        request = self._api.build("POST", f"/v1/files/{segment(id)}/link")
+        # The link names the node that answers, and downloads should not gather at the leader.
+        request.is_read = True
+        response, node = await self._api.send(request)
         return f"{node.url}{response.json()['url']}"
 
     async def delete(self, id: str) -> None:

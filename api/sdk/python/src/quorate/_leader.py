@@ -1,4 +1,4 @@
-"""Detects that a silent leader was replaced.
+"""Finds the leader among the client's URLs, and detects that a silent leader was replaced.
 
 A machine that has lost power closes no connection, so its requests would otherwise wait for their time-out.
 """
@@ -20,9 +20,14 @@ PAUSE_MAX_S = 1.0
 PROBE_TIMEOUT_S = 2.0
 
 
-def record_role(node: Node, response: httpx.Response) -> None:
-    own_id = response.headers.get("x-quorate-node")
-    node.leader_id = own_id if own_id == response.headers.get("x-quorate-leader") else None
+async def identify(http: httpx.AsyncClient, nodes: Iterable[Node]) -> None:
+    """Asks each URL for its node's id. No call waits for this, so a node that cannot be reached delays nothing."""
+
+    async def ask(node: Node) -> None:
+        response = await http.get(f"{node.url}/livez", timeout=PROBE_TIMEOUT_S, follow_redirects=False)
+        node.id = response.headers.get("x-quorate-node")
+
+    await asyncio.gather(*map(ask, nodes), return_exceptions=True)
 
 
 class LeaderWatch:

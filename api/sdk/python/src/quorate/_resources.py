@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 
 import httpx
 
-from ._leader import LeaderWatch
+from ._leader import LeaderWatch, identify
 from ._nodes import Nodes
 
 T = TypeVar("T")
@@ -39,6 +39,7 @@ class Resources:
             for node in nodes.all
             for is_long_poll in (False, True)
         }
+        self._search: asyncio.Task[None] | None = None
         self.open_feeds = 0
         self.finishing: set[asyncio.Task[Any]] = set()
         self._writers: dict[asyncio.Future[None], asyncio.Task[Any] | None] = {}
@@ -61,6 +62,11 @@ class Resources:
         # Connections belong to one loop. On another, httpx can fail after it has sent the request.
         if self._loop is not asyncio.get_running_loop():
             raise RuntimeError("this client was used on another event loop: create one client for each loop")
+
+    def find_leader(self) -> None:
+        """Searches for the leader's URL in the background, if that is due. `close` ends the search."""
+        if (self._search is None or self._search.done()) and (nodes := self.nodes.begin_search()):
+            self._search = asyncio.create_task(identify(self.http, nodes))
 
     def finish(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Starts work that goes on if its caller is cancelled. `close` waits for it."""
@@ -90,6 +96,8 @@ class Resources:
                 await asyncio.wait(pending, timeout=FINISH_S)
         finally:
             self.is_closed = True
+            if is_ours and self._search and self._search.cancel():
+                await asyncio.wait([self._search])
             if (is_ours or not self._loop) and not (is_dropped and self.has_callers_http):
                 await self.http.aclose()
 

@@ -15,7 +15,6 @@ from ._http.answers import is_from_node
 from ._http.connections import NETWORK_ERRORS
 from ._http.in_flight import RequestKind
 from ._http.response_timer import ResponseTimer
-from ._leader import record_role
 from ._nodes import Node, Nodes, backoff_s
 from ._resources import Resources
 
@@ -52,6 +51,18 @@ class Request:
     streams_response: bool = False
     """If true, the time limits end with the response's headers, and the caller closes the response."""
     kind: RequestKind = "call"
+    is_read: bool = False
+    """If true, the request changes nothing, whatever its method."""
+
+    @property
+    def may_abandon(self) -> bool:
+        """Only a request that is safe and cheap to repeat is given up when the leader changes."""
+        return self.repeatable and self.upload is None
+
+    @property
+    def prefers_leader(self) -> bool:
+        """A write costs less at the leader. One that cannot be given up avoids the risk that the leader has died."""
+        return self.method != "GET" and not self.is_read and self.may_abandon
 
 
 class Transport:
@@ -74,11 +85,11 @@ class Transport:
             nonlocal deadline
             deadline += seconds if attempts <= UPLOADS_MAX else 0
 
-        while (node := self.nodes.choose()).not_before < deadline and monotonic() < deadline:
+        while (node := self.nodes.choose(request.prefers_leader)).not_before < deadline and monotonic() < deadline:
             if node.not_before > monotonic():
                 await asyncio.sleep(node.not_before - monotonic())
                 continue
-            failures = node.failures
+            failures, as_leader = node.failures, request.prefers_leader and node is self.nodes.leader
             if not await node.in_flight.enter(kind, deadline - monotonic()):
                 break
             try:
@@ -93,11 +104,13 @@ class Transport:
                 uncertain |= request.method != "GET"
                 break
             if isinstance(result, httpx.Response):
-                self.nodes.succeeded(node)
+                self.nodes.succeeded(node, as_leader)
+                if request.prefers_leader:
+                    self.resources.find_leader()
                 return result, node
             error, retry_after_s = result, result.retry_after_ms / 1000
             if _is_final(error):
-                self.nodes.succeeded(node)
+                self.nodes.succeeded(node, as_leader)
                 is_decided = "idempotency-key" in request.headers and error.status not in CHECKED_BEFORE_THE_KEY
                 # A proxy's refusal, which has no request id, says nothing about an earlier attempt either.
                 is_decided &= bool(error.request_id)
@@ -126,8 +139,6 @@ class Transport:
         timer = ResponseTimer(full_s + request.wait_s)
         response_s = min(request.attempt_s, left_s)
         node_ms = min(round(max(response_s - GRACE_S, response_s / 2, 0.001) * 1000), NODE_TIMEOUT_MS_MAX)
-        # Only a request that is safe and cheap to repeat is given up when the leader changes.
-        may_abandon = request.repeatable and request.upload is None
 
         async def chunks(upload: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
             began = monotonic()
@@ -140,11 +151,11 @@ class Transport:
                     timeout.reschedule(asyncio.get_running_loop().time() + left_s)
 
         http, watching = self.resources.http, ExitStack()
-        if may_abandon and node.leader_id is not None:
+        if request.may_abandon and node.leader_id is not None:
             watching.enter_context(self.resources.watches[node, request.wait_s > 0].waiting())
         sent_at = monotonic()
         try:
-            async with node.timeout(left_s) if may_abandon else asyncio.timeout(left_s) as timeout:
+            async with node.timeout(left_s) if request.may_abandon else asyncio.timeout(left_s) as timeout:
                 timer.start(timeout)
                 outgoing = http.build_request(
                     request.method,
@@ -154,7 +165,7 @@ class Transport:
                     timeout=None,
                 )
                 response = await http.send(outgoing, stream=request.streams_response, follow_redirects=False)
-                record_role(node, response)
+                self.nodes.record_roles(node, response.headers)
                 if response.is_success or response.status_code == 304:
                     if is_from_node(request.method, request.target, response, request.streams_response):
                         return response
