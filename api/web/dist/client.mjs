@@ -1231,18 +1231,28 @@ async function askForJwt({ getJwt, getJwtMs = 1e4 }, signal, { wrapsErrors = fal
 var PAUSE_MIN_MS = 10;
 var PAUSE_GROWTH = 1.5;
 var PAUSE_MAX_MS = 1e3;
+var SEARCH_INTERVAL_MS = 3e4;
 var Nodes = class {
   #nodes;
+  #pageOrigin;
   #preferred;
+  #respondedLast;
+  #namedLeaderId = null;
+  #searchNotBefore = 0;
   /** Puts the nodes in a random order, so that clients spread evenly, at first and when their node dies. */
-  constructor(urls, random) {
-    const nodes = shuffled([...new Set(urls.map(parse))], random).map((url) => ({ url, failures: 0, notBefore: 0 }));
+  constructor(urls, random, pageOrigin) {
+    const ordered = shuffled([...new Set(urls.map(parse))], random);
+    const nodes = ordered.map((url) => ({ url, failures: 0, notBefore: 0, isBalancer: false }));
     const [preferred] = nodes;
     if (!preferred) {
       throw new TypeError("nodes: name the URL of at least one node");
     }
     this.#nodes = nodes;
-    this.#preferred = preferred;
+    this.#pageOrigin = pageOrigin;
+    this.#preferred = this.#respondedLast = preferred;
+  }
+  get respondedLast() {
+    return this.#respondedLast.url;
   }
   get preferred() {
     return this.#preferred.url;
@@ -1253,10 +1263,20 @@ var Nodes = class {
   get preferredNode() {
     return this.#preferred;
   }
+  /** The node that the last response named as the leader, if the client has reached it and may send writes there. */
+  get leader() {
+    const leader = this.#nodes.find(({ id, isBalancer }) => id === this.#namedLeaderId && !isBalancer);
+    return leader && this.#wantsLeader() ? leader : void 0;
+  }
   /**
-   * Returns the next node and how long to wait for it: the node that responded last, else the first to leave back-off.
+   * Returns the next node and how long to wait for it: the leader if asked, else the preferred node, else the first to
+   * leave back-off.
    */
-  choose(now) {
+  choose(now, prefersLeader = false) {
+    const leader = prefersLeader ? this.leader : void 0;
+    if (leader && leader.notBefore <= now) {
+      return { node: leader, waitMs: 0 };
+    }
     const start = this.#nodes.indexOf(this.#preferred);
     const rotated = [...this.#nodes.slice(start), ...this.#nodes.slice(0, start)];
     const node = rotated.reduce((best, other) => Math.max(other.notBefore, now) < best.notBefore ? other : best);
@@ -1265,15 +1285,46 @@ var Nodes = class {
   except(node) {
     return this.#nodes.filter((other) => other !== node);
   }
-  succeeded(node) {
+  /** Records which node has responded at this URL, and which leader it names. */
+  recordRoles(node, headers) {
+    const [id, leaderId] = [headers.get("x-quorate-node"), headers.get("x-quorate-leader")];
+    node.leaderId = id !== null && id === leaderId ? id : void 0;
+    if (id !== null) {
+      node.isBalancer ||= node.id !== void 0 && node.id !== id;
+      node.id = id;
+      this.#namedLeaderId = leaderId;
+    }
+  }
+  succeeded(node, wasChosenAsLeader = false) {
     node.failures = 0;
     node.notBefore = 0;
-    this.#preferred = node;
+    this.#respondedLast = node;
+    if (!wasChosenAsLeader) {
+      this.#preferred = node;
+    }
   }
   failed(node, now, retryAfterMs, random) {
     const pauseMs = Math.max(retryAfterMs, backoffMs(node.failures, random));
     node.failures += 1;
+    node.id = void 0;
     node.notBefore = Math.max(node.notBefore, now + pauseMs);
+  }
+  /** Returns the nodes to ask for their ids. There are none unless the leader's URL is missing. */
+  beginSearch(now) {
+    if (this.leader || now < this.#searchNotBefore || !this.#wantsLeader()) {
+      return [];
+    }
+    this.#searchNotBefore = now + SEARCH_INTERVAL_MS;
+    return this.except(this.#respondedLast);
+  }
+  /**
+   * A client stays with a load balancer that works. A page also stays with its own origin, because any other needs a
+   * CORS preflight for each new path. That takes longer than forwarding the write.
+   */
+  #wantsLeader() {
+    const { url, isBalancer } = this.#preferred;
+    const isPageOrigin = this.#pageOrigin !== void 0 && new URL(url).origin === this.#pageOrigin;
+    return Boolean(this.#namedLeaderId) && !isBalancer && !isPageOrigin;
   }
 };
 function backoffMs(failures, random, maxMs = PAUSE_MAX_MS) {
@@ -1968,7 +2019,7 @@ async function openFeedSocket(quorate, request, signal) {
 }
 async function followOverSocket(quorate, request, signal) {
   signal.throwIfAborted();
-  const socket = openSocket(quorate.node, quorate.sessions.token ?? "");
+  const socket = openSocket(quorate.readNode, quorate.sessions.token ?? "");
   if (!socket) {
     return void 0;
   }
@@ -3484,7 +3535,7 @@ var Files = class {
     return this.#quorate.transfer("get", "/v1/files/{file}", input, downloadTransfer(progressOf(options)), SILENCE_MS);
   }
   /**
-   * Returns a URL for `<img>`, `<audio>` or `<video>` on the node that responded last. It expires after a few minutes.
+   * Returns a URL for `<img>`, `<audio>` or `<video>` on the node that serves reads. It expires after a few minutes.
    */
   async link(id, { width, height, fresh = false } = {}) {
     const cached = this.#links.get(id);
@@ -3493,7 +3544,7 @@ var Files = class {
     const size = Object.entries({ width, height }).map(
       ([side, pixels]) => pixels === void 0 ? "" : `&${side}=${pixels}`
     );
-    return this.#quorate.node + path + size.join("");
+    return this.#quorate.readNode + path + size.join("");
   }
   /** Deletes a file, for its uploader and for admins. Messages then show it as `removed`. */
   async delete(id, options = {}) {
@@ -6341,16 +6392,15 @@ init_time();
 var SILENCE_MS2 = 400;
 var PAUSE_MIN_MS2 = 50;
 var PAUSE_MAX_MS4 = 1e3;
-function recordRole(node, headers) {
-  const id = headers.get("x-quorate-node");
-  node.leaderId = id !== null && id === headers.get("x-quorate-leader") ? id : void 0;
+var IDENTIFY_MS_MAX = 2e3;
+async function identify(node) {
+  node.id = (await probe(node, AbortSignal.timeout(IDENTIFY_MS_MAX))).get("x-quorate-node") ?? void 0;
 }
 async function watchLeader(leaderId, others, isLongPoll, signal, onReplaced) {
-  const ask = async ({ url }) => {
-    const response = await fetch(`${url}/livez`, { cache: "no-store", credentials: "omit", signal });
-    await response.text();
-    const named = response.headers.get("x-quorate-leader");
-    if (named && named !== leaderId && named !== response.headers.get("x-quorate-node") && !signal.aborted) {
+  const ask = async (node) => {
+    const headers = await probe(node, signal);
+    const named = headers.get("x-quorate-leader");
+    if (named && named !== leaderId && named !== headers.get("x-quorate-node") && !signal.aborted) {
       onReplaced();
     }
   };
@@ -6362,6 +6412,11 @@ async function watchLeader(leaderId, others, isLongPoll, signal, onReplaced) {
     }
   } catch {
   }
+}
+async function probe({ url }, signal) {
+  const response = await fetch(`${url}/livez`, { cache: "no-store", credentials: "omit", signal });
+  await response.text();
+  return response.headers;
 }
 
 // ../sdk/typescript/src/client/stall/watch.ts
@@ -6452,8 +6507,8 @@ var StallWatch = class _StallWatch {
   /** Only the page's own origin has a spare. It gets the page's cookies anyway, and no other origin should. */
   async #probeSpare(signal) {
     if (new URL(this.#url).origin === location.origin) {
-      const probe = fetch(`${this.#url}/livez`, { cache: "no-store", credentials: "same-origin", signal });
-      const response = await probe.catch(() => void 0);
+      const probe2 = fetch(`${this.#url}/livez`, { cache: "no-store", credentials: "same-origin", signal });
+      const response = await probe2.catch(() => void 0);
       if (response?.ok && !signal.aborted) {
         this.#hasSpare = true;
       }
@@ -6551,6 +6606,7 @@ var Transport = class {
     }
   }
   async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, read2) {
+    const prefersLeader = request.method !== "GET" && !request.isRead && mayAbandon(request);
     let deadline = performance.now() + deadlineMs;
     let transfers = 0;
     let uncertain = false;
@@ -6563,7 +6619,8 @@ var Transport = class {
       if (obstacle) {
         throw withOutcome(obstacle, uncertain ? "unknown" : "not_applied");
       }
-      const { node, waitMs } = this.#nodes.choose(performance.now());
+      const { node, waitMs } = this.#nodes.choose(performance.now(), prefersLeader);
+      const asLeader = prefersLeader && node === this.#nodes.leader;
       const leftMs = deadline - performance.now();
       pauseMs = Math.max(pauseMs, waitMs);
       if (pauseMs >= leftMs) {
@@ -6592,17 +6649,20 @@ var Transport = class {
         deadline += movedAt - began;
       }
       if ("result" in outcome) {
-        this.#nodes.succeeded(node);
+        this.#nodes.succeeded(node, asLeader);
+        if (prefersLeader) {
+          void Promise.allSettled(this.#nodes.beginSearch(performance.now()).map(identify));
+        }
         return outcome.result;
       }
       if ("refused" in outcome) {
-        this.#nodes.succeeded(node);
+        this.#nodes.succeeded(node, asLeader);
         throw refusalError(request, outcome.refused, uncertain);
       }
       const { problem, retryAfterMs } = outcome.retry;
       uncertain ||= outcome.retry.uncertain;
       if (problem.cause !== void 0 && (problem.cause !== "quota" || retryAfterMs >= deadline - performance.now())) {
-        this.#nodes.succeeded(node);
+        this.#nodes.succeeded(node, asLeader);
         throw new QuorateError(uncertain ? { ...problem, outcome: "unknown" } : problem, retryAfterMs || void 0);
       }
       const wasCutShort = outcome.retry.timedOut && budgetMs === leftMs && last.detail !== "";
@@ -6636,7 +6696,7 @@ var Transport = class {
     };
     const answered = new AbortController();
     let silence = `no answer within ${Math.round(budgetMs)} ms`;
-    if (node.leaderId !== void 0 && !request.isOnce && !request.transfer) {
+    if (node.leaderId !== void 0 && mayAbandon(request)) {
       void watchLeader(node.leaderId, this.#nodes.except(node), pollMs > 0, answered.signal, () => {
         silence = "the leader did not answer, and another node has replaced it";
         node.leaderId = void 0;
@@ -6656,7 +6716,7 @@ var Transport = class {
       };
       const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : this.#orOverSocket(fetch(url, attempt), node, request, pollMs > 0, answered.signal, copied));
       answered.abort();
-      recordRole(node, response.headers);
+      this.#nodes.recordRoles(node, response.headers);
       const isPage = !request.transfer && response.headers.get("content-type")?.startsWith("text/html") === true;
       if (response.ok && !isPage) {
         return { result: await read2(response, stop, node) };
@@ -6714,6 +6774,9 @@ var Transport = class {
     });
   }
 };
+function mayAbandon(request) {
+  return !request.isOnce && !request.transfer;
+}
 function nodeTimeMs(budgetMs) {
   const ms = Math.max(budgetMs - GRACE_MS, budgetMs / 2, 1);
   return Math.min(Math.ceil(ms), REQUEST_TIMEOUT_MAX_MS);
@@ -6809,7 +6872,7 @@ var Quorate = class extends Store {
     const page = globalThis;
     const { nodes = page.location ? [page.location.origin] : [], random = Math.random } = options;
     this.#timeouts = { deadlineMs: options.deadlineMs ?? 3e4, attemptMs: options.attemptMs ?? 5e3 };
-    this.#nodes = new Nodes(nodes, random());
+    this.#nodes = new Nodes(nodes, random(), page.location?.origin);
     this.#transport = new Transport(this.#nodes, random);
     const requests = new SessionRequests((...request) => this.#json(...request));
     this.sessions = new Sessions(options, requests, () => {
@@ -6826,6 +6889,10 @@ var Quorate = class extends Store {
   }
   /** The URL of the node that responded last. */
   get node() {
+    return this.#nodes.respondedLast;
+  }
+  /** @internal The URL of the node for reads, feeds and links. */
+  get readNode() {
     return this.#nodes.preferred;
   }
   /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
@@ -6960,6 +7027,8 @@ var Quorate = class extends Store {
       path: pathOf(template, path, query),
       headers,
       isOnce,
+      // A link names the node for reads, so its request must notice if that node is dead.
+      isRead: template === "/v1/files/{file}/link",
       sendsTo: method === "post" && isPlainSend(template, input) ? String(path?.room) : void 0,
       body: body === void 0 ? void 0 : JSON.stringify(body)
     };

@@ -5,9 +5,11 @@ import { test } from "node:test";
 import { Nodes } from "../dist/client/nodes.js";
 import { Quorate } from "../dist/index.js";
 import { Transport } from "../dist/client/transport.js";
+import { eventually } from "./until.js";
 
 const TIMEOUTS = { deadlineMs: 60_000, attemptMs: 60_000 };
 const READ = { method: "GET", path: "/v1/me", headers: {} };
+const WRITE = { ...READ, method: "POST" };
 const STREAM = { ...READ, path: "/v1/stream" };
 
 /** Starts a node that answers with its id, unless `leaderFor` returns nothing for the request. */
@@ -74,4 +76,66 @@ test("a request waits for a slow leader that the others still name", { timeout: 
   const transport = new Transport(new Nodes(urls, 0), () => 0);
   await transport.call(READ, TIMEOUTS);
   assert.equal((await transport.call(READ, TIMEOUTS)).text, "1");
+});
+
+test("writes follow the leader, and other requests stay", { timeout: 20_000 }, async (t) => {
+  let leader = "3";
+  const urls = await Promise.all(["1", "2", "3"].map((id) => startNode(t, id, () => leader)));
+  const quorate = new Quorate({ nodes: urls, token: "t", random: () => 0 });
+  const write = () => quorate.post("/v1/rooms", { body: {} });
+  assert.equal(await write(), 1);
+  await eventually(async () => (await write()) === 3);
+  assert.equal(quorate.node, urls[2]);
+  assert.equal(await quorate.get("/v1/me"), 1);
+  assert.equal(await quorate.post("/v1/invite-links", { body: {} }), 1);
+  await quorate.files.link("f");
+  assert.equal(quorate.node, urls[0]);
+  leader = "2";
+  await eventually(async () => (await write()) === 2);
+  // A link from the cache needs no request, so the leader has still responded last.
+  t.mock.method(quorate, "post", async () => ({ url: "/file" }));
+  assert.equal(await quorate.files.link("f"), `${urls[0]}/file`);
+});
+
+test("a leader that was never reached gets one probe and no write", { timeout: 20_000 }, async (t) => {
+  const seen = [];
+  const urls = [await startNode(t, "1", () => "2"), await startNode(t, "2", ({ url }) => void seen.push(url))];
+  const transport = new Transport(new Nodes(urls, 0), () => 0);
+  await transport.call(WRITE, TIMEOUTS);
+  await eventually(() => seen.length > 0);
+  for (let count = 0; count < 3; count++) {
+    assert.equal((await transport.call(WRITE, TIMEOUTS)).text, "1");
+  }
+  assert.deepEqual(seen, ["/livez"]);
+});
+
+/** Returns the nodes of a client that has reached node 1 at `a`, which it prefers, and the leader at `b`. */
+function knownNodes(pageOrigin) {
+  const nodes = new Nodes(["http://a", "http://b"], 0, pageOrigin);
+  const [a, b] = [nodes.preferredNode, ...nodes.except(nodes.preferredNode)];
+  const respond = (node, id) => nodes.recordRoles(node, new Headers({ "x-quorate-node": id, "x-quorate-leader": "2" }));
+  respond(a, "1");
+  respond(b, "2");
+  return { nodes, a, b, respond };
+}
+
+test("a leader that has failed gets no write until it responds again", () => {
+  const { nodes, a, b, respond } = knownNodes();
+  assert.deepEqual(nodes.beginSearch(0), []);
+  nodes.failed(b, 0, 0, 0);
+  respond(a, "1");
+  assert.equal(nodes.choose(5000, true).node, a);
+  assert.deepEqual([nodes.beginSearch(0), nodes.beginSearch(29_999), nodes.beginSearch(30_000)], [[b], [], [b]]);
+  respond(b, "2");
+  assert.deepEqual([nodes.choose(0, true).node, nodes.choose(5000, true).node], [a, b]);
+});
+
+test("writes stay with a load balancer, and with the page's own origin", () => {
+  const [balanced, page, otherPage] = [knownNodes(), knownNodes("http://a"), knownNodes("http://app")];
+  balanced.respond(balanced.a, "3");
+  for (const { nodes, a } of [balanced, page]) {
+    assert.equal(nodes.choose(0, true).node, a);
+    assert.deepEqual(nodes.beginSearch(0), []);
+  }
+  assert.equal(otherPage.nodes.choose(0, true).node, otherPage.b);
 });

@@ -88,7 +88,7 @@ export class Files {
   }
 
   /**
-   * Returns a URL for `<img>`, `<audio>` or `<video>` on the node that responded last. It expires after a few minutes.
+   * Returns a URL for `<img>`, `<audio>` or `<video>` on the node that serves reads. It expires after a few minutes.
    */
   async link(id: string, { width, height, fresh = false }: LinkOptions = {}): Promise<string> {
     const cached = this.#links.get(id);
@@ -97,7 +97,7 @@ export class Files {
     const size = Object.entries({ width, height }).map(([side, pixels]) =>
       pixels === undefined ? "" : `&${side}=${pixels}`,
     );
-    return this.#quorate.node + path + size.join("");
+    return this.#quorate.readNode + path + size.join("");
   }
 
   /** Deletes a file, for its uploader and for admins. Messages then show it as `removed`. */

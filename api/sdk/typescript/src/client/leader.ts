@@ -7,11 +7,12 @@ const SILENCE_MS = 400;
 const PAUSE_MIN_MS = 50;
 /** The longest pause. It lets the waiter of a lock ask the new leader before that drops the waiters of the old one. */
 const PAUSE_MAX_MS = 1000;
+/** How long a node has to tell its id. */
+const IDENTIFY_MS_MAX = 2000;
 
-/** Records whether the node that sent this response leads the cluster. */
-export function recordRole(node: Node, headers: Headers): void {
-  const id = headers.get("x-quorate-node");
-  node.leaderId = id !== null && id === headers.get("x-quorate-leader") ? id : undefined;
+/** Asks the URL for its node's id. No call waits for this, so a node that cannot be reached delays nothing. */
+export async function identify(node: Node): Promise<void> {
+  node.id = (await probe(node, AbortSignal.timeout(IDENTIFY_MS_MAX))).get("x-quorate-node") ?? undefined;
 }
 
 /**
@@ -26,12 +27,11 @@ export async function watchLeader(
   signal: AbortSignal,
   onReplaced: () => void,
 ): Promise<void> {
-  const ask = async ({ url }: Node) => {
-    const response = await fetch(`${url}/livez`, { cache: "no-store", credentials: "omit", signal });
-    await response.text();
-    const named = response.headers.get("x-quorate-leader");
+  const ask = async (node: Node) => {
+    const headers = await probe(node, signal);
+    const named = headers.get("x-quorate-leader");
     // A node that names itself may be an earlier leader that was cut off.
-    if (named && named !== leaderId && named !== response.headers.get("x-quorate-node") && !signal.aborted) {
+    if (named && named !== leaderId && named !== headers.get("x-quorate-node") && !signal.aborted) {
       onReplaced();
     }
   };
@@ -44,4 +44,10 @@ export async function watchLeader(
   } catch {
     // The request has ended.
   }
+}
+
+async function probe({ url }: Node, signal: AbortSignal): Promise<Headers> {
+  const response = await fetch(`${url}/livez`, { cache: "no-store", credentials: "omit", signal });
+  await response.text();
+  return response.headers;
 }

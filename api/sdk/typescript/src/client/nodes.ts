@@ -3,6 +3,8 @@ const PAUSE_MIN_MS = 10;
 const PAUSE_GROWTH = 1.5;
 /** The maximum back-off. It is short, so that a restarted node is soon used again. */
 const PAUSE_MAX_MS = 1000;
+/** The shortest time between two searches for the leader. Meanwhile a follower forwards the writes. */
+const SEARCH_INTERVAL_MS = 30_000;
 
 export interface Node {
   readonly url: string;
@@ -12,22 +14,36 @@ export interface Node {
   notBefore: number;
   /** The node's id, if its last response said that it leads the cluster. */
   leaderId?: string | undefined;
+  /** The id of the node that last responded at this URL. A failure clears it, so that writes avoid the URL. */
+  id?: string | undefined;
+  /** Whether several nodes have responded at this URL. */
+  isBalancer: boolean;
 }
 
 /** Chooses the node for the next request. The time and random numbers are passed in as arguments. */
 export class Nodes {
   readonly #nodes: readonly Node[];
+  readonly #pageOrigin: string | undefined;
   #preferred: Node;
+  #respondedLast: Node;
+  #namedLeaderId: string | null = null;
+  #searchNotBefore = 0;
 
   /** Puts the nodes in a random order, so that clients spread evenly, at first and when their node dies. */
-  constructor(urls: readonly string[], random: number) {
-    const nodes = shuffled([...new Set(urls.map(parse))], random).map((url) => ({ url, failures: 0, notBefore: 0 }));
+  constructor(urls: readonly string[], random: number, pageOrigin?: string) {
+    const ordered = shuffled([...new Set(urls.map(parse))], random);
+    const nodes = ordered.map((url) => ({ url, failures: 0, notBefore: 0, isBalancer: false }));
     const [preferred] = nodes;
     if (!preferred) {
       throw new TypeError("nodes: name the URL of at least one node");
     }
     this.#nodes = nodes;
-    this.#preferred = preferred;
+    this.#pageOrigin = pageOrigin;
+    this.#preferred = this.#respondedLast = preferred;
+  }
+
+  get respondedLast(): string {
+    return this.#respondedLast.url;
   }
 
   get preferred(): string {
@@ -42,10 +58,21 @@ export class Nodes {
     return this.#preferred;
   }
 
+  /** The node that the last response named as the leader, if the client has reached it and may send writes there. */
+  get leader(): Node | undefined {
+    const leader = this.#nodes.find(({ id, isBalancer }) => id === this.#namedLeaderId && !isBalancer);
+    return leader && this.#wantsLeader() ? leader : undefined;
+  }
+
   /**
-   * Returns the next node and how long to wait for it: the node that responded last, else the first to leave back-off.
+   * Returns the next node and how long to wait for it: the leader if asked, else the preferred node, else the first to
+   * leave back-off.
    */
-  choose(now: number): { node: Node; waitMs: number } {
+  choose(now: number, prefersLeader = false): { node: Node; waitMs: number } {
+    const leader = prefersLeader ? this.leader : undefined;
+    if (leader && leader.notBefore <= now) {
+      return { node: leader, waitMs: 0 };
+    }
     const start = this.#nodes.indexOf(this.#preferred);
     const rotated = [...this.#nodes.slice(start), ...this.#nodes.slice(0, start)];
     const node = rotated.reduce((best, other) => (Math.max(other.notBefore, now) < best.notBefore ? other : best));
@@ -56,17 +83,52 @@ export class Nodes {
     return this.#nodes.filter((other) => other !== node);
   }
 
-  succeeded(node: Node): void {
+  /** Records which node has responded at this URL, and which leader it names. */
+  recordRoles(node: Node, headers: Headers): void {
+    const [id, leaderId] = [headers.get("x-quorate-node"), headers.get("x-quorate-leader")];
+    node.leaderId = id !== null && id === leaderId ? id : undefined;
+    if (id !== null) {
+      node.isBalancer ||= node.id !== undefined && node.id !== id;
+      node.id = id;
+      this.#namedLeaderId = leaderId;
+    }
+  }
+
+  succeeded(node: Node, wasChosenAsLeader = false): void {
     node.failures = 0;
     node.notBefore = 0;
-    this.#preferred = node;
+    this.#respondedLast = node;
+    // Reads and feeds do not follow the writes, so that they stay spread over the nodes.
+    if (!wasChosenAsLeader) {
+      this.#preferred = node;
+    }
   }
 
   failed(node: Node, now: number, retryAfterMs: number, random: number): void {
     const pauseMs = Math.max(retryAfterMs, backoffMs(node.failures, random));
     node.failures += 1;
+    node.id = undefined;
     // Concurrent requests fail together, so keep the longest back-off.
     node.notBefore = Math.max(node.notBefore, now + pauseMs);
+  }
+
+  /** Returns the nodes to ask for their ids. There are none unless the leader's URL is missing. */
+  beginSearch(now: number): Node[] {
+    if (this.leader || now < this.#searchNotBefore || !this.#wantsLeader()) {
+      return [];
+    }
+    this.#searchNotBefore = now + SEARCH_INTERVAL_MS;
+    return this.except(this.#respondedLast);
+  }
+
+  /**
+   * A client stays with a load balancer that works. A page also stays with its own origin, because any other needs a
+   * CORS preflight for each new path. That takes longer than forwarding the write.
+   */
+  #wantsLeader(): boolean {
+    const { url, isBalancer } = this.#preferred;
+    const isPageOrigin = this.#pageOrigin !== undefined && new URL(url).origin === this.#pageOrigin;
+    return Boolean(this.#namedLeaderId) && !isBalancer && !isPageOrigin;
   }
 }
 

@@ -105,7 +105,7 @@ export class Quorate extends Store {
     const page: Partial<Pick<Window, "location">> = globalThis;
     const { nodes = page.location ? [page.location.origin] : [], random = Math.random } = options;
     this.#timeouts = { deadlineMs: options.deadlineMs ?? 30_000, attemptMs: options.attemptMs ?? 5000 };
-    this.#nodes = new Nodes(nodes, random());
+    this.#nodes = new Nodes(nodes, random(), page.location?.origin);
     this.#transport = new Transport(this.#nodes, random);
     const requests = new SessionRequests((...request) => this.#json(...request));
     this.sessions = new Sessions(options, requests, () => {
@@ -125,6 +125,11 @@ export class Quorate extends Store {
 
   /** The URL of the node that responded last. */
   get node(): string {
+    return this.#nodes.respondedLast;
+  }
+
+  /** @internal The URL of the node for reads, feeds and links. */
+  get readNode(): string {
     return this.#nodes.preferred;
   }
 
@@ -287,6 +292,8 @@ export class Quorate extends Store {
       path: pathOf(template, path, query),
       headers,
       isOnce,
+      // A link names the node for reads, so its request must notice if that node is dead.
+      isRead: template === "/v1/files/{file}/link",
       sendsTo: method === "post" && isPlainSend(template, input) ? String(path?.room) : undefined,
       body: body === undefined ? undefined : JSON.stringify(body),
     };

@@ -1,5 +1,5 @@
 import { QuorateError, withOutcome } from "../error.js";
-import { recordRole, watchLeader } from "./leader.js";
+import { identify, watchLeader } from "./leader.js";
 import { type Node, type Nodes, backoffMs } from "./nodes.js";
 import type { Problem } from "../types.js";
 import { sendOverSocket } from "./stall/socket.js";
@@ -36,6 +36,8 @@ export interface Request {
   readonly body?: string | undefined;
   /** If true, the request is not safe to repeat, and is not retried after an attempt that may have been applied. */
   readonly isOnce?: boolean;
+  /** If true, the request changes nothing, whatever its method. */
+  readonly isRead?: boolean;
   /** The room, if the request only sends a message with a `client_id`. A WebSocket can then carry it too. */
   readonly sendsTo?: string | undefined;
   /** Set for a file upload or download. */
@@ -158,6 +160,8 @@ export class Transport {
     signal: AbortSignal | undefined,
     read: (response: Response, abort: () => void, node: Node) => T | Promise<T>,
   ): Promise<T> {
+    // A write costs less at the leader. One that cannot be given up avoids the risk that the leader has died.
+    const prefersLeader = request.method !== "GET" && !request.isRead && mayAbandon(request);
     let deadline = performance.now() + deadlineMs;
     let transfers = 0;
     let uncertain = false;
@@ -170,7 +174,8 @@ export class Transport {
       if (obstacle) {
         throw withOutcome(obstacle, uncertain ? "unknown" : "not_applied");
       }
-      const { node, waitMs } = this.#nodes.choose(performance.now());
+      const { node, waitMs } = this.#nodes.choose(performance.now(), prefersLeader);
+      const asLeader = prefersLeader && node === this.#nodes.leader;
       const leftMs = deadline - performance.now();
       pauseMs = Math.max(pauseMs, waitMs);
       if (pauseMs >= leftMs) {
@@ -201,18 +206,21 @@ export class Transport {
         deadline += movedAt - began;
       }
       if ("result" in outcome) {
-        this.#nodes.succeeded(node);
+        this.#nodes.succeeded(node, asLeader);
+        if (prefersLeader) {
+          void Promise.allSettled(this.#nodes.beginSearch(performance.now()).map(identify));
+        }
         return outcome.result;
       }
       if ("refused" in outcome) {
-        this.#nodes.succeeded(node);
+        this.#nodes.succeeded(node, asLeader);
         throw refusalError(request, outcome.refused, uncertain);
       }
       const { problem, retryAfterMs } = outcome.retry;
       uncertain ||= outcome.retry.uncertain;
       // An error with a cause is no failure of the node. Wait only for a quota that ends before the deadline.
       if (problem.cause !== undefined && (problem.cause !== "quota" || retryAfterMs >= deadline - performance.now())) {
-        this.#nodes.succeeded(node);
+        this.#nodes.succeeded(node, asLeader);
         throw new QuorateError(uncertain ? { ...problem, outcome: "unknown" } : problem, retryAfterMs || undefined);
       }
       // Prefer an error from a running node to a connection error, and that to an attempt that the deadline cut short.
@@ -256,8 +264,7 @@ export class Transport {
     };
     const answered = new AbortController();
     let silence = `no answer within ${Math.round(budgetMs)} ms`;
-    // Only a request that is safe and cheap to repeat may be given up early.
-    if (node.leaderId !== undefined && !request.isOnce && !request.transfer) {
+    if (node.leaderId !== undefined && mayAbandon(request)) {
       void watchLeader(node.leaderId, this.#nodes.except(node), pollMs > 0, answered.signal, () => {
         silence = "the leader did not answer, and another node has replaced it";
         node.leaderId = undefined;
@@ -279,7 +286,7 @@ export class Transport {
         ? request.transfer(url, attempt, restartTimer)
         : this.#orOverSocket(fetch(url, attempt), node, request, pollMs > 0, answered.signal, copied));
       answered.abort();
-      recordRole(node, response.headers);
+      this.#nodes.recordRoles(node, response.headers);
       // A development server or a captive portal answers every request with its own page.
       const isPage = !request.transfer && response.headers.get("content-type")?.startsWith("text/html") === true;
       if (response.ok && !isPage) {
@@ -347,6 +354,11 @@ export class Transport {
       );
     });
   }
+}
+
+/** Only a request that is safe and cheap to repeat may be given up early. */
+function mayAbandon(request: Request): boolean {
+  return !request.isOnce && !request.transfer;
 }
 
 function nodeTimeMs(budgetMs: number): number {

@@ -30,7 +30,7 @@ export async function followOverSocket(
   signal: AbortSignal,
 ): Promise<FeedStream | undefined> {
   signal.throwIfAborted();
-  const socket = openSocket(quorate.node, quorate.sessions.token ?? "");
+  const socket = openSocket(quorate.readNode, quorate.sessions.token ?? "");
   if (!socket) {
     return undefined;
   }
