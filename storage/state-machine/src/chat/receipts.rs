@@ -135,19 +135,19 @@ pub(crate) fn unread<V: View + ?Sized>(
     })
 }
 
-/// Returns whether a message has raised the room's running count.
+/// Returns whether a message has raised the room's running count, which is `count` at that message.
 pub(crate) fn is_counted<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (room, tail): (RoomId, &RoomTailRow),
     seq: Seq,
-    message: &MessageRow,
+    count: u64,
 ) -> Result<bool, Fatal> {
-    if message.count.0 == tail.removed_count.0 {
+    if count == tail.removed_count.0 {
         return Ok(false);
     }
     let seq = Seq(seq.0 - 1);
     let before = read.unrestricted().row(at::Message { room, seq })?;
-    Ok(before.is_none_or(|before| before.count.0 < message.count.0))
+    Ok(before.is_none_or(|before| before.count.0 < count))
 }
 
 /// Takes a redacted message of the room's conversation out of the unread counts.
@@ -158,7 +158,7 @@ pub(crate) fn uncount<V: View>(
     message: &MessageRow,
 ) -> Result<(), Fatal> {
     let (mut tail, count) = (context.read().tail(room)?, message.count.0);
-    if is_counted(&context.read(), (room, &tail), seq, message)? && Uncounted::in_room(room).insert(context, count)? {
+    if is_counted(&context.read(), (room, &tail), seq, count)? && Uncounted::in_room(room).insert(context, count)? {
         tail.last_uncounted.0 = tail.last_uncounted.0.max(count);
         context.put(at::RoomTail { room }, &tail);
         context.touch(Touched::Unread { room, seq });

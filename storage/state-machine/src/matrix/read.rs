@@ -22,7 +22,7 @@ mod threads;
 mod times;
 mod unread;
 
-use std::cell::RefCell;
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -37,10 +37,11 @@ pub use self::room::{OwnMembership, RoomView};
 use self::room_list::RoomIndex;
 pub use self::state::StateScope;
 pub use self::unread::UnreadCount;
+use super::devices::DeviceRow;
 use super::rows::{AccountDataRow, PublishedRow};
 use super::{directory, users};
 use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, GUEST_ACCESS, JOIN_RULES, NAME, TOPIC};
-use crate::access::history::MatrixMemberRow;
+use crate::access::history::{MatrixMemberRow, MatrixRoomRow};
 use crate::access::room_state::{self, state_content};
 use crate::engine::prelude::*;
 use crate::ids::Position;
@@ -102,7 +103,7 @@ impl<T: Send, F: Fn(&Snapshot<'_>) -> Result<T, Stop> + Send> TypedQuery for Rea
             position: Position::after(system.epoch, read.space, system.revision),
             device_id: super::devices::id_of_caller(read, &who)?,
             who,
-            user_ids: RefCell::default(),
+            known: KnownRows::default(),
             index: self.index.as_deref(),
         })
     }
@@ -114,8 +115,30 @@ pub struct Snapshot<'a> {
     who: AuthenticatedCaller,
     pub position: Position,
     pub device_id: String,
-    user_ids: RefCell<BTreeMap<UserId, String>>,
+    known: KnownRows,
     index: Option<&'a RoomIndex>,
+}
+
+/// What one read needs several times. It ends with the read.
+#[derive(Default)]
+struct KnownRows {
+    user_ids: RefCell<BTreeMap<UserId, String>>,
+    device: OnceCell<Option<DeviceRow>>,
+    /// These two are of the room that was last asked for.
+    room: Cell<Option<(RoomId, Option<MatrixRoomRow>)>>,
+    member: Cell<Option<(RoomId, Option<MatrixMemberRow>)>>,
+}
+
+/// Returns the row in `last` if it has this key. Otherwise reads the row, and keeps it there.
+fn read_once<K: Copy + PartialEq, R: Copy>(
+    last: &Cell<Option<(K, R)>>,
+    key: K,
+    read: impl FnOnce() -> Result<R, Fatal>,
+) -> Result<R, Fatal> {
+    match last.get() {
+        Some((known, row)) if known == key => Ok(row),
+        _ => read().inspect(|row| last.set(Some((key, *row)))),
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -146,11 +169,11 @@ impl Snapshot<'_> {
     }
 
     pub fn user_id(&self, user: UserId) -> Result<String, Fatal> {
-        if let Some(id) = self.user_ids.borrow().get(&user) {
+        if let Some(id) = self.known.user_ids.borrow().get(&user) {
             return Ok(id.clone());
         }
         let id = room_state::id_of(&self.read, user)?;
-        self.user_ids.borrow_mut().insert(user, id.clone());
+        self.known.user_ids.borrow_mut().insert(user, id.clone());
         Ok(id)
     }
 
@@ -196,6 +219,17 @@ impl Snapshot<'_> {
             .read
             .row(at::AccountData { user, room, kind })?
             .map(|row| row.content))
+    }
+
+    fn room_row(&self, room: RoomId) -> Result<Option<MatrixRoomRow>, Fatal> {
+        read_once(&self.known.room, room, || self.read.row(at::MatrixRoom { room }))
+    }
+
+    fn member_row(&self, room: RoomId) -> Result<Option<MatrixMemberRow>, Fatal> {
+        let user = self.who.id;
+        read_once(&self.known.member, room, || {
+            self.read.row(at::MatrixMember { user, room })
+        })
     }
 
     /// Returns every room that the caller has a member event in, also the forgotten and the deleted ones.

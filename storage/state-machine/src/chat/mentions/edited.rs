@@ -99,7 +99,7 @@ fn record<V: View>(
     users: &[UserId],
 ) -> Result<Vec<(String, MemberRow)>, Fatal> {
     let (read, now) = (context.read(), Some(context.rev));
-    if thread.is_none() && !is_counted(&read, (room, &read.tail(room)?), seq, message)? {
+    if thread.is_none() && !is_counted(&read, (room, &read.tail(room)?), seq, message.count.0)? {
         return Ok(Vec::new());
     }
     let mut row = read.row(at::EverMentioned { room, seq })?.unwrap_or_default();

@@ -431,7 +431,7 @@ impl LiveMessage {
         if self.row.thread.0.is_some() {
             return Ok(self.row.kind != KIND_SYSTEM && read.row(at::ImportedAnswer { room, seq })?.is_none());
         }
-        is_counted(read, (room, tail), seq, &self.row)
+        is_counted(read, (room, tail), seq, self.row.count.0)
     }
 }
 

@@ -1,15 +1,14 @@
 //! Reading for the leader, which follows the events of all rooms for pushers and application services. Root only.
 
-use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Event, RoomView, Snapshot};
+use super::{Event, KnownRows, RoomView, Snapshot};
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::MEMBER;
 use crate::access::room_state::{self, RoomStateRow, state_name};
 use crate::access::stays::History;
 use crate::accounts::blocks;
-use crate::chat::{push, threads};
+use crate::chat::{push, receipts, threads};
 use crate::engine::prelude::*;
 use crate::entity::RoomKind;
 use crate::feeds::journal;
@@ -178,7 +177,7 @@ impl Snapshot<'_> {
             read: Reader { view, space },
             position: self.position,
             device_id: String::new(),
-            user_ids: RefCell::default(),
+            known: KnownRows::default(),
             index: self.index,
         }))
     }
@@ -249,9 +248,7 @@ impl RoomView<'_> {
     #[doc(hidden)]
     pub fn level_wants(&self, event: &Event) -> Result<Option<bool>, Fatal> {
         let (read, room, who) = (&self.snapshot.read, self.id, &self.snapshot.who);
-        let wants_all = read
-            .member(room, who.id, &who.name)?
-            .and_then(|member| member.wants_all.0);
+        let wants_all = self.own_member_row()?.and_then(|member| member.wants_all.0);
         if wants_all != Some(false) {
             return Ok(wants_all);
         }
@@ -269,9 +266,7 @@ impl RoomView<'_> {
     /// Returns whether the native rules let this event notify the caller: it is no import and no system message, its
     /// sender is not blocked, and the room is not muted.
     pub fn may_notify(&self, event: &Event) -> Result<bool, Fatal> {
-        let (read, who) = (&self.snapshot.read, &self.snapshot.who);
-        let member = read.member(self.id, who.id, &who.name)?;
-        Ok(member.is_some_and(|member| !member.muted.0) && self.may_count(event)?)
+        Ok(self.own_member_row()?.is_some_and(|member| !member.muted.0) && self.may_count(event)?)
     }
 
     /// Like [`Self::may_notify`], whether the room is muted or not.
@@ -281,9 +276,11 @@ impl RoomView<'_> {
         if event.sender_number == who.id || event.redacted_by.is_some() {
             return Ok(false);
         }
-        let is_notifiable = match event.id.point.seq() {
-            Some(seq) => event.id.point.is_first_part() && push::is_notifiable(read, self.id, seq)?,
-            None => true,
+        let is_notifiable = match (event.id.point.seq(), event.plain_count) {
+            (None, _) => true,
+            _ if !event.id.point.is_first_part() => false,
+            (Some(seq), Some(count)) => receipts::is_counted(read, (self.id, &self.tail), seq, count)?,
+            (Some(seq), None) => push::is_notifiable(read, self.id, seq)?,
         };
         Ok(is_notifiable && !blocks::is_blocked(read, event.sender_number, who.id)?)
     }

@@ -29,6 +29,9 @@ pub enum Change {
     Membership(UserId, RoomId, bool),
     /// A session of the user may have ended.
     Account(UserId),
+    /// Somebody has new keys, and some of their rooms may not have been told yet.
+    #[doc(hidden)]
+    Spreading,
 }
 
 impl Change {
@@ -56,10 +59,19 @@ fn changes_after<V: View + ?Sized>(read: &Reader<'_, V>, after: Position) -> Res
         .iter()
         .flat_map(|entry| entry.touched.iter().map(|touched| (entry.rev, *touched)));
     let changes = items.filter_map(|(rev, touched)| Some((rev, Change::of(touched)?)));
-    Ok(Some((
-        changes.collect(),
-        Position::after(after.epoch, after.space, last),
-    )))
+    let mut changes: Vec<_> = changes.collect();
+    // New keys wake their owner. Their task is stored under that revision, and does not come back once it has ended.
+    let is_global = |(_, change): &(_, Change)| matches!(change, Change::Private(_, PutAccountData::GLOBAL));
+    if changes.iter().any(is_global) {
+        let (user, subject) = (UserId::ROOT, 0);
+        let [from, to] = [after.revision.0, last.0 + 1].map(|rev| at::Spreading {
+            rev: Revision(rev),
+            user,
+            subject,
+        });
+        changes.extend(read.rows(from..to, false, 1)?.pop().map(|_| (last, Change::Spreading)));
+    }
+    Ok(Some((changes, Position::after(after.epoch, after.space, last))))
 }
 
 /// Reads the next changes from the journal. The answer is `None` if the journal does not reach back that far. Root only:
@@ -100,11 +112,22 @@ pub struct Hint {
     /// No other room has changed for the user between the token and `through`.
     pub rooms: BTreeSet<RoomId>,
     pub through: Revision,
+    /// False if there has been no [`Change::Private`] for the user in that time.
+    #[doc(hidden)]
+    pub may_have_private: bool,
+    /// False if there has been no [`Change::Spreading`] in that time.
+    #[doc(hidden)]
+    pub may_have_spreading: bool,
 }
 
 impl Hint {
     pub fn new(rooms: BTreeSet<RoomId>, through: Revision) -> Self {
-        Self { rooms, through }
+        Self {
+            rooms,
+            through,
+            may_have_private: true,
+            may_have_spreading: true,
+        }
     }
 }
 
@@ -139,34 +162,58 @@ impl Snapshot<'_> {
 
     /// Returns the rooms that may have changed for the caller after `since`.
     pub fn changed_rooms(&self, since: Revision, hint: Option<&Hint>) -> Result<BTreeSet<RoomId>, Fatal> {
-        let (read, me) = (&self.read, self.who.id);
+        Ok(self.changes(since, hint)?.rooms)
+    }
+
+    /// Returns what may have changed for the caller between `since` and this state.
+    #[doc(hidden)]
+    pub fn changes(&self, since: Revision, hint: Option<&Hint>) -> Result<Hint, Fatal> {
         // With many rooms, the journal after a recent token is the shorter way.
         let is_recent = self.position.revision.0.saturating_sub(since.0) <= REVISIONS_MAX as u64;
         let empty = (hint.is_none() && is_recent && self.has_many_rooms()).then(|| Hint::new(BTreeSet::new(), since));
-        if let Some(Hint { rooms, through }) = hint.or(empty.as_ref())
-            && let Some((changes, end)) = changes_after(
-                read,
-                Position {
-                    revision: since.max(*through),
-                    ..self.position
-                },
-            )?
-            && end == self.position
+        if let Some(hint) = hint.cloned().or(empty)
+            && let Some(complete) = self.complete(since, hint)?
         {
-            let mut rooms = rooms.clone();
-            for (_, change) in changes {
-                match change {
-                    Change::Room(room) | Change::RoomDeleted(room) if !rooms.contains(&room) => {
-                        rooms.extend(read.row(at::MatrixMember { user: me, room })?.map(|_| room));
-                    }
-                    Change::Private(user, room) | Change::Membership(user, room, _) if user == me => {
-                        rooms.insert(room);
-                    }
-                    _ => {}
-                }
-            }
-            return Ok(rooms);
+            return Ok(complete);
         }
+        Ok(Hint::new(self.rooms_with_rows_after(since)?, self.position.revision))
+    }
+
+    /// Adds the changes that the hint lacks. Returns `None` if one read of the journal does not have them all.
+    fn complete(&self, since: Revision, mut hint: Hint) -> Result<Option<Hint>, Fatal> {
+        let (me, revision) = (self.who.id, since.max(hint.through));
+        hint.through = self.position.revision;
+        if revision == hint.through {
+            return Ok(Some(hint));
+        }
+        let found = changes_after(
+            &self.read,
+            Position {
+                revision,
+                ..self.position
+            },
+        )?;
+        let Some((changes, _)) = found.filter(|(_, end)| *end == self.position) else {
+            return Ok(None);
+        };
+        for (_, change) in changes {
+            match change {
+                Change::Room(room) | Change::RoomDeleted(room) if !hint.rooms.contains(&room) => {
+                    hint.rooms.extend(self.member_row(room)?.map(|_| room));
+                }
+                Change::Private(user, room) | Change::Membership(user, room, _) if user == me => {
+                    hint.rooms.insert(room);
+                    hint.may_have_private = true;
+                }
+                Change::Spreading => hint.may_have_spreading = true,
+                _ => {}
+            }
+        }
+        Ok(Some(hint))
+    }
+
+    fn rooms_with_rows_after(&self, since: Revision) -> Result<BTreeSet<RoomId>, Fatal> {
+        let (read, me) = (&self.read, self.who.id);
         let changed =
             |key: &[u8], row: AccountDataRow| Ok((row.rev > since).then_some(at::AccountData::decode(key)?.room));
         let with_data = read.map_group(&KeyGroup::of::<at::AccountData>(me), usize::MAX, changed)?;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Snapshot, StateScope};
+use super::{Hint, Snapshot, StateScope};
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::{ENCRYPTION, MEMBER};
 use crate::access::history::Membership;
@@ -34,14 +34,22 @@ struct Found {
 impl Snapshot<'_> {
     /// Returns the changes after `since`. `rooms` is the result of [`Self::changed_rooms`].
     pub fn device_lists(&self, since: Revision, rooms: &BTreeSet<RoomId>) -> Result<DeviceLists, Fatal> {
+        self.device_lists_of(since, &Hint::new(rooms.clone(), self.position.revision))
+    }
+
+    /// Like [`Self::device_lists`], for the result of [`Self::changes`].
+    #[doc(hidden)]
+    pub fn device_lists_of(&self, since: Revision, changes: &Hint) -> Result<DeviceLists, Fatal> {
         let (me, mut found) = (self.who.id, Found::default());
-        for &room in rooms {
+        for &room in &changes.rooms {
             match room {
                 PutAccountData::GLOBAL => self.find_own(since, &mut found)?,
                 room => self.find_in_room(room, since, &mut found)?,
             }
         }
-        self.find_spreading(since, &mut found)?;
+        if changes.may_have_spreading {
+            self.find_spreading(since, &mut found)?;
+        }
         found
             .departed
             .retain(|user| *user != me && !found.changed.contains(user));
@@ -107,7 +115,7 @@ impl Snapshot<'_> {
 
     fn find_in_room(&self, id: RoomId, since: Revision, found: &mut Found) -> Result<(), Fatal> {
         let (read, start) = (&self.read, Point::after(since));
-        let row = read.row(at::MatrixRoom { room: id })?;
+        let row = self.room_row(id)?;
         if row.is_none_or(|row| row.is_native || row.keys_rev.max(row.state_rev) <= since) {
             return Ok(());
         }

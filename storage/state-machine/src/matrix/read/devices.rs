@@ -141,10 +141,14 @@ impl Snapshot<'_> {
         Ok(devices::of_user(&self.read, user)?.into_iter().map(describe).collect())
     }
 
-    fn own_device(&self) -> Result<Option<DeviceRow>, Fatal> {
+    fn own_device(&self) -> Result<Option<&DeviceRow>, Fatal> {
+        if let Some(known) = self.known.device.get() {
+            return Ok(known.as_ref());
+        }
         let (user, device) = (self.who.id, self.device_id.as_str());
         let is_own = |row: &DeviceRow| self.who.session.is_some_and(|(token, _)| token == row.token);
-        Ok(self.read.row(at::MatrixDevice { user, device })?.filter(is_own))
+        let row = self.read.row(at::MatrixDevice { user, device })?.filter(is_own);
+        Ok(self.known.device.get_or_init(|| row).as_ref())
     }
 
     pub fn device_state(&self) -> Result<DeviceState, Fatal> {

@@ -24,6 +24,9 @@ const SKIPPED_MAX: usize = 1000;
 const ROWS_AT_ONCE_MAX: usize = 64;
 /// The most new messages that are kept for the count. With more, it reads them again.
 const KEPT_MESSAGES_MAX: usize = 20;
+/// So many of a room's last messages are read by their keys. All readers then share them in the store's cache of rows,
+/// which a scan does not use.
+const LOOKED_UP_MESSAGES_MAX: u64 = 16;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -172,6 +175,15 @@ impl RoomView<'_> {
     #[doc(hidden)]
     pub fn has_only_messages_from(&self, point: Point) -> bool {
         self.row.event_rev.max(self.row.state_rev) < point.rev
+    }
+
+    /// Returns false if [`Self::latest_events`] has just read all events from this point on, and none has a relation.
+    pub(super) fn may_have_relations_from(&self, point: Point) -> bool {
+        let latest = self.latest.take();
+        let is_whole = self.latest_from.get().is_some_and(|start| start <= point);
+        let has_none = is_whole && !latest.iter().any(|event| event.content.contains("rel_type"));
+        self.latest.set(latest);
+        !has_none
     }
 
     /// Returns the events from this point on, the newest first, if [`Self::latest_events`] has just read them all.
@@ -346,13 +358,12 @@ impl RoomView<'_> {
         backwards: bool,
         limit: usize,
     ) -> Result<Vec<(Point, Option<Stored>)>, Fatal> {
-        let (content, room, mut rows) = (self.content(), self.id, Vec::new());
+        let mut rows = Vec::new();
         let first = self.first_seq_from(range.start)?;
         if first <= self.tail.last_seq {
             // The range may end among the parts of a message. Otherwise the last row is not in it.
             let end = Seq(self.first_seq_from(range.end)?.0 + 1);
-            let [from, to] = [first, end].map(|seq| at::Message { room, seq });
-            for (key, row) in content.rows(from..to, backwards, limit + 1)? {
+            for (key, row) in self.messages(first..end, backwards, limit + 1)? {
                 let point = Point::of_message(row.head.created_rev, key.seq, 0);
                 if point < range.end {
                     rows.push((point, Some(Stored::Message(key.seq, Box::new(row)))));
@@ -360,6 +371,26 @@ impl RoomView<'_> {
             }
         }
         rows.truncate(limit);
+        Ok(rows)
+    }
+
+    /// Returns the readable ones among the first `limit` messages in the range.
+    fn messages(
+        &self,
+        seqs: Range<Seq>,
+        backwards: bool,
+        limit: usize,
+    ) -> Result<Vec<(at::Message, MessageRow)>, Fatal> {
+        let (content, room, end) = (self.content(), self.id, self.tail.seqs().end);
+        let key_of = |seq| at::Message { room, seq };
+        if end.0 - seqs.start.0 > LOOKED_UP_MESSAGES_MAX {
+            return content.rows(key_of(seqs.start)..key_of(seqs.end), backwards, limit);
+        }
+        let (mut seqs, mut rows) = (seqs.start.0..seqs.end.min(end).0, Vec::new());
+        let in_order = std::iter::from_fn(|| if backwards { seqs.next_back() } else { seqs.next() });
+        for key in in_order.take(limit).map(Seq).map(key_of) {
+            rows.extend(content.row(key)?.map(|row| (key, row)));
+        }
         Ok(rows)
     }
 

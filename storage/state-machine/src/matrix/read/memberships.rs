@@ -2,6 +2,7 @@
 
 use super::{RoomView, Snapshot};
 use crate::access::event_ids::Point;
+use crate::access::history::Membership;
 use crate::access::room_state::parse;
 use crate::engine::prelude::*;
 use crate::engine::version::STAYS;
@@ -28,6 +29,12 @@ impl RoomView<'_> {
     #[doc(hidden)]
     pub fn membership_at(&self, event: Point) -> Result<Option<String>, Fatal> {
         let (Snapshot { read, who, .. }, room) = (self.snapshot, self.id);
+        let own = self.snapshot.member_row(room)?;
+        // The events after the present join only change the profile.
+        let stay = own.and_then(|own| own.stay).filter(|stay| stay.left.is_none());
+        if stay.is_some_and(|stay| stay.joined <= event) {
+            return Ok(Some(Membership::Join.word().to_owned()));
+        }
         let mut known = self.memberships.borrow_mut();
         while known.last().is_none_or(|last| last.since > event) {
             if who.is_root() || known.len() == EVENTS_MAX {
@@ -35,11 +42,7 @@ impl RoomView<'_> {
             }
             let next = match known.last() {
                 Some(last) => last.previous,
-                // The events after the present join only change the profile.
-                None => read.row(at::MatrixMember { user: who.id, room })?.map(|own| {
-                    let stay = own.stay.filter(|stay| stay.left.is_none());
-                    stay.map_or(own.event, |stay| stay.joined)
-                }),
+                None => own.map(|own| stay.map_or(own.event, |stay| stay.joined)),
             };
             let point = next.unwrap_or(Point::START);
             let row = read.unrestricted().row(at::Timeline { room, point })?;

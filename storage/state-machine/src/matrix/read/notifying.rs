@@ -1,6 +1,6 @@
 //! What the nodes need to count a member's notifications: how far the member has read, and what an event is about.
 
-use super::{Event, RoomView};
+use super::{Event, RoomView, read_once};
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::MESSAGE;
 use crate::access::room_state::{self, Relation};
@@ -56,9 +56,9 @@ impl RoomView<'_> {
             .0)
     }
 
-    fn own_member_row(&self) -> Result<Option<MemberRow>, Fatal> {
-        let who = &self.snapshot.who;
-        self.snapshot.read.member(self.id, who.id, &who.name)
+    pub(super) fn own_member_row(&self) -> Result<Option<MemberRow>, Fatal> {
+        let (read, who) = (&self.snapshot.read, &self.snapshot.who);
+        read_once(&self.native_member, (), || read.member(self.id, who.id, &who.name))
     }
 
     /// Returns whether the caller has muted the room in `/v1`, and the level that they have set there.

@@ -178,8 +178,9 @@ impl RoomView<'_> {
     #[doc(hidden)]
     pub fn references(&self, target: &Event) -> Result<Vec<EventId>, Fatal> {
         let (point, limit) = (target.id.point, self.checks_left());
-        // Most events of a sync are the last of their room, and need no read.
-        if target.state_key.is_some() || !self.may_have_events_from(Point::after(point.rev)) {
+        // Most events of a sync are the last of their room, or only plain messages follow them. They need no read.
+        let is_last = !self.may_have_events_from(Point::after(point.rev));
+        if target.state_key.is_some() || is_last || !self.may_have_relations_from(point) {
             return Ok(Vec::new());
         }
         let mut points = match self.has_referrers(List::Others)? {

@@ -53,6 +53,8 @@ pub struct RoomView<'a> {
     pub(super) latest_from: Cell<Option<Point>>,
     /// How far the caller has read the events outside threads, once that is known.
     pub(super) main_read: Cell<Option<Point>>,
+    /// The caller's membership in `/v1`, once that has been read.
+    pub(super) native_member: Cell<Option<((), Option<MemberRow>)>>,
 }
 
 /// The caller's relation to a room. The deletion of a room counts as a leave.
@@ -87,15 +89,12 @@ impl OwnMembership {
 
 impl Snapshot<'_> {
     pub fn membership(&self, room: RoomId) -> Result<Option<OwnMembership>, Fatal> {
-        let Some(row) = self.read.row(at::MatrixMember {
-            user: self.who.id,
-            room,
-        })?
-        else {
+        let Some(row) = self.member_row(room)? else {
             return Ok(None);
         };
         let is_present = matches!(row.membership, Membership::Join | Membership::Invite);
-        let of_room = self.read.require(at::MatrixRoom { room })?;
+        let missing = || Fatal::Corrupt(format!("room {room} has a Matrix member, but no Matrix row"));
+        let of_room = self.room_row(room)?.ok_or_else(missing)?;
         let (membership, event) = match of_room.deleted {
             Some(deletion) if is_present => (Membership::Leave, Point::first_event(deletion.rev)),
             _ => (row.membership, row.event),
@@ -180,13 +179,11 @@ impl Snapshot<'_> {
     /// Returns the room, or `None` if the caller may read nothing of it.
     pub fn find_room(&self, id: RoomId) -> Result<Option<RoomView<'_>>, Fatal> {
         let (read, who) = (&self.read, &self.who);
-        let row = read.row(at::MatrixRoom { room: id })?;
+        let row = self.room_row(id)?;
         let Some(row) = row.filter(|row| row.deleted.is_none() && !who.is_root()) else {
             return Ok(None);
         };
-        let stay = read
-            .row(at::MatrixMember { user: who.id, room: id })?
-            .and_then(|own| own.stay);
+        let stay = self.member_row(id)?.and_then(|own| own.stay);
         let history = match stay {
             Some(stay) if stay.left.is_none() => {
                 Some(History::stored(read, who.id, id)?.unwrap_or_else(|| History::since(stay)))
@@ -236,6 +233,7 @@ impl<'a> RoomView<'a> {
             latest: Cell::default(),
             latest_from: Cell::default(),
             main_read: Cell::default(),
+            native_member: Cell::default(),
         })
     }
 
