@@ -8,12 +8,12 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use axum::Json;
 use axum::body::Body;
 use axum::extract::RawPathParams;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use bytes::Bytes;
 use http::request::Parts;
+use http::{HeaderValue, header};
 use quorate_service::Service;
 use quorate_service::admission::client_address;
 use quorate_service::admission::offload::Offload;
@@ -40,12 +40,19 @@ const FIRST_VERSION: u32 = 5;
 /// How long a request waits for a leader. It then fails with 503, or with 504 if a write may have been applied.
 const OUTAGE_WAIT_MAX: Duration = Duration::from_secs(20);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
+/// The first size of a response's buffer. It holds a sync with one short message.
+const REPLY_BYTES: usize = 1 << 10;
 
 pub(crate) type Reply = Result<Response, Error>;
 type Reading<'a, T> = dyn Fn(&Snapshot<'_>) -> Result<T, Stop> + Sync + 'a;
 
 pub(crate) fn reply(body: impl Serialize) -> Reply {
-    Ok(Json(body).into_response())
+    let mut json = Vec::with_capacity(REPLY_BYTES);
+    serde_json::to_writer(&mut json, &body).expect("a response has only strings as keys");
+    let mut response = Response::new(Body::from(json));
+    let kind = HeaderValue::from_static("application/json");
+    response.headers_mut().insert(header::CONTENT_TYPE, kind);
+    Ok(response)
 }
 
 pub(crate) fn reply_empty() -> Reply {

@@ -24,11 +24,17 @@ pub(crate) fn is_too_large(reply: &Reply) -> bool {
 
 /// Counts the bytes that values have as JSON.
 #[derive(Default)]
-pub(crate) struct Size(usize);
+pub(crate) struct Size {
+    bytes: usize,
+    /// While this is set, values are not counted. Counting takes as long as writing the JSON.
+    pub(crate) is_paused: bool,
+}
 
 impl Size {
     pub(crate) fn count<T: Serialize>(&mut self, value: T) -> T {
-        serde_json::to_writer(&mut *self, &value).expect("a section has only strings as keys");
+        if !self.is_paused {
+            serde_json::to_writer(&mut *self, &value).expect("a section has only strings as keys");
+        }
         value
     }
 
@@ -38,11 +44,11 @@ impl Size {
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        self.0 > FULL_BYTES
+        self.bytes > FULL_BYTES
     }
 
     pub(crate) fn is_exceeded(&self) -> bool {
-        self.0 > RESPONSE_BYTES_MAX
+        self.bytes > RESPONSE_BYTES_MAX
     }
 
     pub(crate) fn sync_error() -> Error {
@@ -56,7 +62,7 @@ impl Size {
 
 impl io::Write for Size {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0 += bytes.len();
+        self.bytes += bytes.len();
         Ok(bytes.len())
     }
 

@@ -223,7 +223,9 @@ fn has_parts(text: &[char], parts: &[Part], in_words: bool) -> bool {
     for (index, part) in parts.iter().enumerate() {
         let fits = |&start: &usize| {
             let end = start + part.len();
+            // The first character rules out most places, and costs less than the edges of words.
             end <= text.len()
+                && part.first().is_none_or(|own| own.is_none_or(|own| own == text[start]))
                 && (index > 0 || start == 0 || is_between_words(start))
                 && (index + 1 < parts.len() || end == text.len() || is_between_words(end))
                 && part

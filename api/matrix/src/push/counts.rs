@@ -2,7 +2,7 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorate_service::admission::offload::block_in_place_if;
 use quorate_state_machine::matrix::kinds::REDACTION;
@@ -10,7 +10,8 @@ use quorate_state_machine::matrix::{Event, Membership, Point, RoomView, Snapshot
 use quorate_state_machine::{Fatal, RoomId, UserId};
 
 use super::recipient::{Recipient, RoomFacts, Usual};
-use super::rules::hash;
+use super::rules::{Stamp, hash};
+use crate::events::Ignored;
 
 /// A count looks at this many of a room's last events, and at older mentions. It keeps as many, highlights first.
 const EVENTS_MAX: usize = 500;
@@ -81,6 +82,10 @@ impl<'a> Counter<'a> {
         }
     }
 
+    pub(crate) fn ignored(&self) -> &Ignored {
+        &self.user.ignored
+    }
+
     pub(crate) fn is_exhausted(&self) -> bool {
         self.user.work.get() > self.work_max
     }
@@ -142,7 +147,7 @@ impl<'a> Counter<'a> {
         room_id: &str,
         level: Option<bool>,
         wants_any: bool,
-    ) -> Result<Option<Vec<Unread>>, Fatal> {
+    ) -> Result<Option<Arc<Vec<Unread>>>, Fatal> {
         let Recipient {
             state, rules, ignored, ..
         } = &self.user;
@@ -150,20 +155,21 @@ impl<'a> Counter<'a> {
             .membership(room.id)?
             .filter(|own| own.membership == Membership::Join)
         else {
-            return Ok(Some(Vec::new()));
+            return Ok(Some(Arc::default()));
         };
         let start = room
             .all_read_through()?
             .max(own.member_since.unwrap_or_default())
             .next();
         let (key, end) = ((state.me(), room.id), Point::after(state.position.revision));
+        let known = self.cache.get(key).inspect(|known| rules.recall(known.rules));
         let settings = self.settings.get_or_init(|| {
             // Rules that remember their changes keep their effect on earlier events.
             let changes = (rules.valid_from().0 == 0).then_some(rules.hash);
             hash((changes, ignored.ids()))
         });
         let settings = hash((settings, state.position.epoch, own.joined, level));
-        let known = self.cache.get(key).filter(|known| known.settings == settings);
+        let known = known.filter(|known| known.settings == settings);
         let sample = match wants_any && known.as_ref().is_none_or(|known| known.start > start) {
             true => room
                 .message_before_last(SAMPLE_MESSAGES - 1)?
@@ -173,7 +179,7 @@ impl<'a> Counter<'a> {
         let start = sample.unwrap_or(start);
         let known = known.filter(|known| known.start <= start);
         let is_followed = known.is_some();
-        let (from, known) = known.map_or((start, Vec::new()), |known| (known.end.max(start), known.events));
+        let (from, known) = known.map_or((start, Arc::default()), |known| (known.end.max(start), known.events));
         let mut search = Search {
             counter: self,
             room,
@@ -207,22 +213,25 @@ impl<'a> Counter<'a> {
                 self.cache.put_usual(key, settings, usual);
             }
         }
+        // The cache counts the events, and not the capacity.
+        search.events.shrink_to_fit();
+        let events = Arc::new(search.events);
         if from <= end {
-            let events = search.events.clone();
             self.cache.put(
                 key,
                 Known {
                     settings,
+                    rules: rules.stamp(),
                     start,
                     end,
-                    events,
+                    events: Arc::clone(&events),
                 },
             );
         }
-        if sample.is_some() && search.events.is_empty() {
+        if sample.is_some() && events.is_empty() {
             return self.unread(room, room_id, level, false);
         }
-        Ok(Some(search.events))
+        Ok(Some(events))
     }
 }
 
@@ -260,7 +269,7 @@ impl Search<'_> {
     /// Looks at the events from this point on. Returns false if that is too much work.
     fn add_from(&mut self, from: Point) -> Result<bool, Fatal> {
         let (room, mut next, mut redacted) = (self.room, Some(Point::END), Vec::new());
-        let known = std::mem::take(&mut self.events);
+        let mut known = std::mem::take(&mut self.events);
         let is_late = self.counter.user.work.get() >= self.counter.backlog_max;
         if is_late && room.message_before_last(EVENTS_AT_ONCE as u64)? >= Some(from) {
             return Ok(false);
@@ -302,7 +311,9 @@ impl Search<'_> {
         }
         // A skipped or redacted redaction has an unknown target. That of a message also removes what refers to it.
         let is_unknown = next.is_some() || redacted.contains(&None);
-        self.events.reserve(known.len());
+        if !is_unknown && redacted.is_empty() {
+            self.events.append(&mut known);
+        }
         for unread in known {
             let may_be_gone = match unread.point.seq() {
                 Some(_) => redacted.contains(&Some(unread.point)),
@@ -352,9 +363,10 @@ impl Search<'_> {
 struct Known {
     /// A hash of all that makes a new search necessary when it changes.
     settings: u64,
+    rules: Stamp,
     start: Point,
     end: Point,
-    events: Vec<Unread>,
+    events: Arc<Vec<Unread>>,
 }
 
 /// The lock is held only to copy one entry.

@@ -29,7 +29,6 @@ pub(crate) struct Recipient<'a> {
     pub(super) ignored: Ignored,
     /// The work so far, in ordinary events.
     pub(super) work: Cell<usize>,
-    user_id: String,
     /// The senders of whom an event has counted.
     unblocked: RefCell<BTreeSet<UserId>>,
     /// The former rules that were last needed, and the revision for which they were.
@@ -43,7 +42,6 @@ impl<'a> Recipient<'a> {
             rules: PushRules::read(state)?,
             ignored: Ignored::read(state)?,
             work: Cell::new(0),
-            user_id: state.user_id(state.me())?,
             unblocked: RefCell::default(),
             former: RefCell::new(None),
         })
@@ -56,7 +54,7 @@ impl<'a> Recipient<'a> {
             Some(own) if own.membership == Membership::Invite && own.event == point => {
                 facts.member = StateAt::default();
                 facts.decisions.clear();
-                Ok(self.by_rules(event, facts, None).cloned())
+                Ok(self.by_rules(event, facts, None)?.cloned())
             }
             Some(own) if own.membership == Membership::Join && own.member_since < Some(point) => {
                 match self.state.find_room(id)? {
@@ -158,13 +156,18 @@ impl<'a> Recipient<'a> {
             Some(known) => known,
             None => *facts.plain_level.insert(room.level_wants(event)?),
         };
-        Ok(self.by_rules(event, facts, level_wants))
+        self.by_rules(event, facts, level_wants)
     }
 
-    fn by_rules<'f>(&self, event: &Event, facts: &'f mut RoomFacts, level_wants: Option<bool>) -> Option<&'f Value> {
+    fn by_rules<'f>(
+        &self,
+        event: &Event,
+        facts: &'f mut RoomFacts,
+        level_wants: Option<bool>,
+    ) -> Result<Option<&'f Value>, Fatal> {
         // The present list decides, because nobody can read what is hidden from them.
         if self.ignored.has(&event.sender) {
-            return None;
+            return Ok(None);
         }
         let (rev, mut former) = (event.id.point.rev, self.former.borrow_mut());
         let rules = if self.rules.valid_from() <= rev {
@@ -177,13 +180,13 @@ impl<'a> Recipient<'a> {
         };
         let (content, mut comparisons) = (content_of(event), 0);
         let setting = (rules.valid_from(), facts.members, level_wants);
-        let is_long = rules.bytes * event.content.len().min(TEXT_CHARS_MAX) > 4 * COMPARISONS_MAX;
+        let is_long = rules.bytes() * event.content.len().min(TEXT_CHARS_MAX) > 4 * COMPARISONS_MAX;
         let known = block_in_place_if(is_long, || {
             let mut cases = facts.decisions.iter().map(|it| &it.case);
             cases.position(|case| case.covers(setting, event, &content, &mut comparisons))
         });
         if known.is_none() {
-            let subject = Subject::new(&self.user_id, event, &content, facts);
+            let subject = Subject::new(&self.state.user_id(self.state.me())?, event, &content, facts);
             let actions = block_in_place_if(is_long, || rules.actions(&subject, level_wants).cloned());
             comparisons += subject.comparisons();
             let case = Arc::new(Case {
@@ -195,8 +198,8 @@ impl<'a> Recipient<'a> {
             facts.decisions.truncate(DECISIONS_MAX - 1);
             facts.decisions.insert(0, Decision { case, actions });
         }
-        self.add_work(rules.bytes / BYTES_PER_EVENT + comparisons / COMPARISONS_PER_EVENT);
-        facts.decisions[known.unwrap_or(0)].actions.as_ref()
+        self.add_work(rules.bytes() / BYTES_PER_EVENT + comparisons / COMPARISONS_PER_EVENT);
+        Ok(facts.decisions[known.unwrap_or(0)].actions.as_ref())
     }
 
     pub(super) fn add_work(&self, events: usize) {

@@ -1,5 +1,6 @@
 //! A user's push rules: the specification's default rules, with the user's changes.
 
+use std::cell::OnceCell;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::LazyLock;
 
@@ -102,14 +103,17 @@ pub(crate) fn is_highlight(actions: &Value) -> bool {
     last.is_some_and(|action| action.get("value").is_none_or(|it| it == true))
 }
 
-#[derive(Clone)]
 pub(crate) struct PushRules {
-    changes: Value,
-    /// The size of the user's changes.
-    pub(super) bytes: usize,
-    /// A hash of them, as they are now.
+    /// The user's changes as they are now, and a hash of them.
+    stored: String,
     pub(super) hash: u64,
+    /// The changes are parsed when they are first needed. Most syncs do not need them.
+    changes: OnceCell<Value>,
+    valid_from: OnceCell<Revision>,
 }
+
+/// The hash of some rules, and the revision from which they hold.
+pub(super) type Stamp = (u64, Revision);
 
 impl PushRules {
     pub(crate) fn read(state: &Snapshot<'_>) -> Result<Self, Fatal> {
@@ -117,33 +121,60 @@ impl PushRules {
             .account_data_item(PutAccountData::GLOBAL, PUSH_RULES)?
             .unwrap_or_default();
         Ok(Self {
-            changes: serde_json::from_str(&stored).unwrap_or_default(),
-            bytes: stored.len(),
             hash: hash(&stored),
+            stored,
+            changes: OnceCell::new(),
+            valid_from: OnceCell::new(),
         })
     }
 
+    /// Returns the size of the user's changes.
+    pub(super) fn bytes(&self) -> usize {
+        self.stored.len()
+    }
+
+    fn changes(&self) -> &Value {
+        self.changes
+            .get_or_init(|| serde_json::from_str(&self.stored).unwrap_or_default())
+    }
+
+    pub(super) fn stamp(&self) -> Stamp {
+        (self.hash, self.valid_from())
+    }
+
+    /// Saves the parsing in [`Self::valid_from`], if the stamp is of the same rules.
+    pub(super) fn recall(&self, (hash, valid_from): Stamp) {
+        if hash == self.hash {
+            self.valid_from.get_or_init(|| valid_from);
+        }
+    }
+
     pub(super) fn valid_from(&self) -> Revision {
-        push_rules::valid_from(&self.changes)
+        *self.valid_from.get_or_init(|| push_rules::valid_from(self.changes()))
     }
 
     /// Returns the rules as they were at a revision.
     pub(super) fn at(&self, rev: Revision) -> Self {
-        let mut former = self.clone();
-        push_rules::go_back_to(&mut former.changes, rev);
-        former
+        let mut changes = self.changes().clone();
+        push_rules::go_back_to(&mut changes, rev);
+        Self {
+            stored: self.stored.clone(),
+            hash: self.hash,
+            changes: changes.into(),
+            valid_from: OnceCell::new(),
+        }
     }
 
     /// Returns the rules of a kind, in the order in which they are tried.
     fn of_kind(&self, kind: &str) -> impl Iterator<Item = &Value> {
         let defaults = items(&DEFAULT_RULES[kind]);
         let (master, others) = defaults.split_at(defaults.iter().take_while(|it| it["rule_id"] == MASTER).count());
-        master.iter().chain(items(&self.changes[kind])).chain(others)
+        master.iter().chain(items(&self.changes()[kind])).chain(others)
     }
 
     /// Returns a rule's `enabled` or `actions`, which the user may have changed in a default rule too.
     fn field<'a>(&'a self, rule: &'a Value, name: &str) -> &'a Value {
-        let changed = self.changes[DEFAULTS][rule["rule_id"].as_str().unwrap_or_default()].get(name);
+        let changed = self.changes()[DEFAULTS][rule["rule_id"].as_str().unwrap_or_default()].get(name);
         changed.unwrap_or(&rule[name])
     }
 
@@ -196,7 +227,7 @@ impl PushRules {
     /// Lowers the native count of a room that the user has muted, or has set to mentions only.
     pub(crate) fn apply_to(&self, room_id: &str, mut count: UnreadCount) -> UnreadCount {
         let is_silenced = |kind: &str| {
-            let mut own = items(&self.changes[kind]).iter();
+            let mut own = items(&self.changes()[kind]).iter();
             own.any(|rule| rule["rule_id"] == room_id && rule["enabled"] == true && !notifies(&rule["actions"]))
         };
         if is_silenced("override") {

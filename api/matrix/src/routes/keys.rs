@@ -1,6 +1,6 @@
 //! Uploading, finding and claiming the public keys of devices.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use quorate_state_machine::matrix::{ClaimKeys, PublicKey, UploadKeys};
 use serde::{Deserialize, Serialize};
@@ -38,9 +38,7 @@ pub(super) async fn upload(call: &Call<'_>) -> Reply {
     command.identity = body.device_keys.map(|keys| keys.to_string());
     (command.one_time, command.fallback) = (keys(body.one_time_keys).collect(), keys(body.fallback_keys).collect());
     call.write(command).await?;
-    let keys = call
-        .read(false, |state| Ok(Keys::read(state, None, &BTreeSet::new())?))
-        .await?;
+    let keys = call.read(false, |state| Ok(Keys::read(state, None)?)).await?;
     reply(json!({ "one_time_key_counts": keys.device_one_time_keys_count }))
 }
 
@@ -128,7 +126,7 @@ pub(super) async fn changes(call: &Call<'_>) -> Reply {
         .ok_or_else(|| Error::bad_request("M_MISSING_PARAM", "`from` is required"))?
         .revision;
     let read = call.read(true, |state| {
-        Ok(DeviceLists::read(state, since, &state.changed_rooms(since, None)?)?)
+        Ok(DeviceLists::read(state, since, &state.changes(since, None)?)?)
     });
     reply(read.await?)
 }

@@ -1,13 +1,13 @@
 //! The parts of a sync that belong to its device: to-device messages, the numbers of its keys, and whose keys have changed.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, HashSet};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use quorate_service::replica::WriteOptions;
 use quorate_state_machine::feeds::audit::INTERNAL_REQUEST_ID;
-use quorate_state_machine::matrix::{NoteSync, Snapshot};
-use quorate_state_machine::{Caller, Conditions, Envelope, Fatal, Revision, RoomId, SpaceId, TokenHash};
+use quorate_state_machine::matrix::{Hint, NoteSync, Snapshot};
+use quorate_state_machine::{Caller, Conditions, Envelope, Fatal, Revision, SpaceId, TokenHash};
 use serde::Serialize;
 
 use crate::call::Call;
@@ -49,8 +49,8 @@ pub(crate) struct DeviceLists {
 }
 
 impl DeviceLists {
-    pub(crate) fn read(state: &Snapshot<'_>, since: Revision, rooms: &BTreeSet<RoomId>) -> Result<Self, Fatal> {
-        let lists = state.device_lists(since, rooms)?;
+    pub(crate) fn read(state: &Snapshot<'_>, since: Revision, changes: &Hint) -> Result<Self, Fatal> {
+        let lists = state.device_lists_of(since, changes)?;
         let (changed, left) = (lists.changed, lists.left);
         Ok(Self { changed, left })
     }
@@ -68,11 +68,11 @@ pub(crate) struct Keys {
 }
 
 impl Keys {
-    /// `rooms` are those that may have changed after `since`.
-    pub(crate) fn read(state: &Snapshot<'_>, since: Option<Revision>, rooms: &BTreeSet<RoomId>) -> Result<Self, Fatal> {
+    /// `since` is the client's revision, with what may have changed after it.
+    pub(crate) fn read(state: &Snapshot<'_>, since: Option<(Revision, &Hint)>) -> Result<Self, Fatal> {
         let (device, lists) = (
             state.device_state()?,
-            since.map(|since| DeviceLists::read(state, since, rooms)),
+            since.map(|(since, changes)| DeviceLists::read(state, since, changes)),
         );
         // Some clients take a missing count for an unchanged one.
         let none = ("signed_curve25519".to_owned(), 0);

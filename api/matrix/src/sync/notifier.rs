@@ -41,6 +41,8 @@ struct State {
     listeners: HashMap<UserId, Listener>,
     members: HashMap<RoomId, HashSet<UserId>>,
     memberships: usize,
+    /// The last [`Change::Spreading`].
+    spreading_at: Revision,
     typists: Typists,
     /// Wakes those who watch a room from outside. An entry lasts until the sweep after its last request.
     previews: HashMap<RoomId, watch::Sender<()>>,
@@ -53,6 +55,8 @@ struct Listener {
     rooms: HashSet<RoomId>,
     /// The last change of each room that has changed.
     changed: HashMap<RoomId, Revision>,
+    /// The user's last [`Change::Private`].
+    private_at: Revision,
     used_at: Instant,
 }
 
@@ -79,7 +83,10 @@ impl Notifier {
         listener.used_at = Instant::now();
         let hint = since.filter(|since| *since >= from).map(|since| {
             let changed = listener.changed.iter().filter(|(_, rev)| **rev > since);
-            Hint::new(changed.map(|(room, _)| *room).collect(), through)
+            let mut hint = Hint::new(changed.map(|(room, _)| *room).collect(), through);
+            hint.may_have_private = listener.private_at > since;
+            hint.may_have_spreading = state.spreading_at > since;
+            hint
         });
         let (typing, woken) = (state.typists.in_rooms(&listener.rooms), listener.wake.subscribe());
         Some(Known { hint, typing, woken })
@@ -115,6 +122,7 @@ impl Notifier {
             from: None,
             rooms: HashSet::new(),
             changed: HashMap::new(),
+            private_at: Revision(0),
             used_at: Instant::now(),
         });
         Ok(listener.wake.subscribe())
@@ -225,9 +233,13 @@ impl State {
             }
             Change::Private(user, room) => (user, Some(room)),
             Change::Account(user) => (user, None),
+            Change::Spreading => return self.spreading_at = rev,
             _ => return,
         };
         if let Some(listener) = self.listeners.get_mut(&user) {
+            if matches!(change, Change::Private(..)) {
+                listener.private_at = rev;
+            }
             listener.mark(room.map(|room| (room, rev)));
             if listener.changed.len() > listener.rooms.len() + OTHER_ROOMS_MAX {
                 self.drop_listener(user);
@@ -315,5 +327,21 @@ mod tests {
 
         assert_eq!(notifier.poll(user, Some(before)).unwrap().hint, None);
         assert!(notifier.poll(user, Some(deletion)).unwrap().hint.is_some());
+    }
+
+    #[test]
+    fn a_hint_rules_out_private_changes_and_new_keys_only_after_the_last_ones() {
+        let (notifier, user, room) = (Notifier::default(), UserId(1), RoomId(1));
+        let position = Position::after(Epoch(1), SpaceId::MAIN, Revision(0));
+        let listener = notifier.add_listener(user, position).unwrap();
+        notifier.add_rooms(user, &listener, vec![room], Revision(0)).unwrap();
+        notifier.lock().apply(Revision(1), Change::Private(user, room));
+        notifier.lock().apply(Revision(2), Change::Spreading);
+        notifier.lock().apply(Revision(3), Change::Private(UserId(2), room));
+        notifier.lock().apply(Revision(4), Change::Room(room));
+
+        let hints = [0, 1, 2].map(|since| notifier.poll(user, Some(Revision(since))).unwrap().hint.unwrap());
+        let flags = hints.map(|hint| (hint.may_have_private, hint.may_have_spreading));
+        assert_eq!(flags, [(true, true), (false, true), (false, false)]);
     }
 }

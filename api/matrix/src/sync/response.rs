@@ -12,7 +12,7 @@ use super::devices::{self, Keys, MESSAGES_MAX, ToDeviceEvent};
 use super::long_poll::Changes;
 use super::room::{Events, RoomReader, RoomSection};
 use super::{account_data, presence};
-use crate::events::{ClientEvent, Ignored, PlainEvent, StrippedEvent};
+use crate::events::{ClientEvent, PlainEvent, StrippedEvent};
 use crate::filter::Filter;
 use crate::push::counts::{CountCache, Counter};
 use crate::size::Size;
@@ -108,14 +108,16 @@ pub(super) fn build(
 ) -> Result<Option<(SyncResponse, SyncToken)>, Fatal> {
     let (since, start, filter) = (query.since.unwrap_or_default(), query.start(), query.filter);
     let is_complete = query.since.is_none() || query.full_state;
-    let mut rooms = match is_complete {
-        true => state.changed_rooms(Revision(0), None)?,
-        false => state.changed_rooms(since, query.changes.hint.as_ref())?,
+    let changes = match is_complete {
+        true => state.changes(Revision(0), None)?,
+        false => state.changes(since, query.changes.hint.as_ref())?,
     };
+    let has_keys = query.since.is_some() || query.is_restored;
     let mut response = SyncResponse {
-        keys: Keys::read(state, query.since.or(query.is_restored.then_some(since)), &rooms)?,
+        keys: Keys::read(state, has_keys.then_some((since, &changes)))?,
         ..SyncResponse::default()
     };
+    let mut rooms = changes.rooms;
     rooms.extend(query.changes.typists.keys());
     let has_global_data = rooms.remove(&PutAccountData::GLOBAL);
     let has_new_ignored = has_global_data && !is_complete && state.has_new_ignored_users(since)?;
@@ -125,12 +127,14 @@ pub(super) fn build(
         }
         rooms.extend(state.joined_rooms()?);
     }
-    let (ignored, counter) = (Ignored::read(state)?, Counter::new(state, query.count_cache, is_long)?);
-    let (mut has_new_direct_room, mut size) = (false, Size::default());
-    for room in rooms {
+    let counter = Counter::new(state, query.count_cache, is_long)?;
+    let (ignored, mut has_new_direct_room, mut size) = (counter.ignored(), false, Size::default());
+    while let Some(room) = rooms.pop_first() {
         if size.is_exceeded() {
             return Ok(None);
         }
+        // The size only limits the rooms that follow.
+        size.is_paused = rooms.is_empty();
         let id = ids::room_id(room, query.server_name);
         let Some(own) = state.membership(room)? else { continue };
         has_new_direct_room |= own.is_direct && own.joined >= Some(start);
@@ -138,8 +142,9 @@ pub(super) fn build(
         let reader = RoomReader {
             state,
             query,
-            ignored: &ignored,
+            ignored,
             has_new_ignored,
+            may_have_private: changes.may_have_private,
             room,
             id: &id,
             own,

@@ -38,9 +38,19 @@ pub(super) struct RoomSection {
     /// The marks of the member events that were loaded lazily.
     #[serde(skip)]
     pub(super) members: Vec<u32>,
-    /// The summary and the unread counts of a joined room.
-    #[serde(flatten)]
-    counts: BTreeMap<&'static str, Value>,
+    /// Only a joined room has the summary and the counts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    summary: Option<Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unread_notifications: Option<UnreadNotifications>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    unread_thread_notifications: BTreeMap<String, UnreadNotifications>,
+}
+
+#[derive(Serialize)]
+struct UnreadNotifications {
+    highlight_count: u64,
+    notification_count: u64,
 }
 
 #[derive(Default, Serialize)]
@@ -56,6 +66,8 @@ pub(super) struct RoomReader<'a> {
     pub(super) query: &'a Query<'a>,
     pub(super) ignored: &'a Ignored,
     pub(super) has_new_ignored: bool,
+    /// False if the user's account data is as it was at the client's last sync.
+    pub(super) may_have_private: bool,
     pub(super) counter: &'a Counter<'a>,
     pub(super) room: RoomId,
     pub(super) id: &'a str,
@@ -97,15 +109,16 @@ impl RoomReader<'_> {
         if count == 0 && !timeline.limited && !is_complete && !self.may_have_new_counts(&room)? {
             return Ok(None);
         }
-        section.counts.insert("summary", summary);
+        section.summary = Some(summary);
         let by_thread = self.query.filter.room.timeline.unread_thread_notifications;
         for (root, count) in self.counter.count(&room, self.id, by_thread)? {
-            let numbers = json!({ "notification_count": count.notifications, "highlight_count": count.highlights });
-            match root.map(|root| EventId::new(room.id, root)) {
-                None => *section.counts.entry("unread_notifications").or_default() = numbers,
-                Some(root) => {
-                    section.counts.entry("unread_thread_notifications").or_default()[root.to_string()] = numbers
-                }
+            let numbers = UnreadNotifications {
+                highlight_count: count.highlights,
+                notification_count: count.notifications,
+            };
+            match root.map(|root| EventId::new(room.id, root).to_string()) {
+                None => section.unread_notifications = Some(numbers),
+                Some(root) => drop(section.unread_thread_notifications.insert(root, numbers)),
             }
         }
         Ok(Some(section))
@@ -188,7 +201,8 @@ impl RoomReader<'_> {
             limited: page.next.is_some() || (self.is_new() && self.query.since.is_some()),
             prev_batch: Some(PageToken(start)),
         };
-        for (kind, content) in self.state.account_data(self.room, self.since())? {
+        let items = (self.may_have_private || self.is_new()).then(|| self.state.account_data(self.room, self.since()));
+        for (kind, content) in items.transpose()?.unwrap_or_default() {
             if filter.account_data.wants_type(&kind) && filter.account_data.wants_room(self.id) {
                 section.account_data.events.push(PlainEvent::new(&kind, content)?);
             }

@@ -162,8 +162,8 @@ impl Builder<'_> {
     fn build(&self, received: Revision) -> Result<Option<(Response, Position)>, Fatal> {
         let Self { state, request, .. } = *self;
         let (wanted, since) = (&request.extensions, self.pos.map(|pos| pos.token.revision));
-        let changed = since.map(|since| state.changed_rooms(since, self.changes.hint.as_ref()));
-        let changed = changed.transpose()?.unwrap_or_default();
+        let hint = since.map(|since| state.changes(since, self.changes.hint.as_ref()));
+        let hint = hint.transpose()?;
         let token = SyncToken::new(state.position);
         let mut response = Response::default();
         if wanted.to_device.is_enabled() {
@@ -177,8 +177,9 @@ impl Builder<'_> {
             response.extensions.to_device = Some(ToDevice { next_batch, events });
         }
         if wanted.e2ee.is_enabled() {
-            response.extensions.e2ee = Some(Keys::read(state, since, &changed)?);
+            response.extensions.e2ee = Some(Keys::read(state, since.zip(hint.as_ref()))?);
         }
+        let changed = hint.map(|hint| hint.rooms).unwrap_or_default();
 
         // With another device, other extensions or other ignored users, the client lacks something of every room.
         let ignored = Ignored::read(state)?;
