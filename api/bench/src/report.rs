@@ -68,7 +68,7 @@ impl Report {
             units: tally.units,
             units_per_second: tally.units as f64 / seconds,
             times: times.collect(),
-            errors: tally.errors.iter().map(|(code, n)| (code.to_string(), *n)).collect(),
+            errors: tally.errors.by_code().clone(),
             open_loop,
             read_back,
         }
@@ -108,13 +108,7 @@ impl Report {
         if self.units != self.operations {
             lines.push(format!("{units}: {} ({:.0}/s)", self.units, self.units_per_second));
         }
-        lines.push(match self.errors.is_empty() {
-            true => "errors: none".to_owned(),
-            false => {
-                let codes: Vec<String> = self.errors.iter().map(|(code, n)| format!("{code} {n}")).collect();
-                format!("errors: {}", codes.join(", "))
-            }
-        });
+        lines.push(format!("errors: {}", describe_errors(&self.errors)));
         if let Some(open) = &self.open_loop {
             lines.push(format!(
                 "open loop: {} a second were due; {} started late, {} not at all",
@@ -135,6 +129,16 @@ impl Report {
 
 /// The column titles for [`Report::rows`].
 pub const HEADER: [&str; 9] = ["", "count", "per s", "mean ms", "p50", "p90", "p99", "p99.9", "max"];
+
+/// Lists error codes with their counts, such as `no_answer 1, overloaded 20`, or says `none`.
+#[doc(hidden)]
+pub fn describe_errors(errors: &BTreeMap<String, u64>) -> String {
+    let codes: Vec<String> = errors.iter().map(|(code, n)| format!("{code} {n}")).collect();
+    match codes.is_empty() {
+        true => "none".to_owned(),
+        false => codes.join(", "),
+    }
+}
 
 /// Describes a load in words, for printing the settings of a run.
 pub fn describe(load: &Load) -> String {

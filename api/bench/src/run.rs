@@ -112,7 +112,7 @@ impl<T: Target> Work<T> {
         let good = ending.is_ok();
         match &ending {
             Ok(done) => self.live.done(done.units),
-            Err(_) => self.live.failed(),
+            Err(fault) => self.live.failed(fault),
         }
         self.tally().ended(since, until, ending);
         good

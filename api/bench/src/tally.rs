@@ -1,6 +1,5 @@
 //! The counters and histograms of a run.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -45,7 +44,7 @@ pub(crate) struct Tally<R> {
     pub(crate) operations: u64,
     pub(crate) units: u64,
     /// The errors of the operations that started during the measurement period, by error code.
-    pub(crate) errors: BTreeMap<Cow<'static, str>, u64>,
+    pub(crate) errors: ErrorCounts,
     /// Descriptions of wrong responses. These include the warm-up, because any wrong response fails the run.
     pub(crate) wrong: Vec<String>,
     pub(crate) wrong_count: u64,
@@ -61,7 +60,7 @@ impl<R> Tally<R> {
             times: vec![Times::default(); kinds],
             operations: 0,
             units: 0,
-            errors: BTreeMap::new(),
+            errors: ErrorCounts::default(),
             wrong: Vec::new(),
             wrong_count: 0,
             sample: Sample::new(sample),
@@ -72,6 +71,9 @@ impl<R> Tally<R> {
     /// Records an operation that was due at `since` and ended at `until`.
     pub(crate) fn ended(&mut self, since: Instant, until: Instant, ending: Result<Done<R>, Fault>) {
         let counts = self.window.has(since);
+        if counts && let Err(fault) = &ending {
+            self.errors.add(fault);
+        }
         match ending {
             Ok(done) => {
                 if self.window.has(until) {
@@ -85,15 +87,11 @@ impl<R> Tally<R> {
                     self.sample.offer(receipt);
                 }
             }
-            Err(Fault::Code(code)) if counts => self.count(code),
             Err(Fault::Code(_)) => {}
             Err(Fault::Wrong(what)) => {
                 self.wrong_count += 1;
                 if self.wrong.len() < WRONG_DETAILS_MAX {
                     self.wrong.push(what);
-                }
-                if counts {
-                    self.count(WRONG.into());
                 }
             }
         }
@@ -105,13 +103,23 @@ impl<R> Tally<R> {
             self.late += 1;
         }
     }
+}
 
-    fn count(&mut self, code: Cow<'static, str>) {
-        let code = if self.errors.len() < CODES_MAX || self.errors.contains_key(&code) {
-            code
-        } else {
-            "other".into()
+/// The number of failed operations by error code, for at most [`CODES_MAX`] codes.
+#[derive(Debug, Default)]
+pub(crate) struct ErrorCounts(BTreeMap<String, u64>);
+
+impl ErrorCounts {
+    pub(crate) fn add(&mut self, fault: &Fault) {
+        let code = match fault {
+            Fault::Code(code) if self.0.len() < CODES_MAX || self.0.contains_key(&**code) => code,
+            Fault::Code(_) => "other",
+            Fault::Wrong(_) => WRONG,
         };
-        *self.errors.entry(code).or_default() += 1;
+        *self.0.entry(code.to_owned()).or_default() += 1;
+    }
+
+    pub(crate) fn by_code(&self) -> &BTreeMap<String, u64> {
+        &self.0
     }
 }

@@ -19,6 +19,7 @@ use super::http::Http;
 use super::sends::{Senders, SentMessage, Transport};
 use crate::live::Live;
 use crate::plan::RATE_MAX;
+use crate::tally::ErrorCounts;
 use crate::target::{Call, Fault};
 
 /// The maximum number of rounds. Each takes seconds, and all acknowledgements stay in memory until the end.
@@ -111,7 +112,7 @@ struct SendStats {
     last: Instant,
     /// The longest time between two acknowledgements since the last call of `take_gap`.
     gap: Duration,
-    errors: BTreeMap<String, u64>,
+    errors: ErrorCounts,
     not_started: u64,
 }
 
@@ -131,12 +132,8 @@ impl SharedState {
                 self.live.done(1);
             }
             Err(fault) => {
-                let code = match fault {
-                    Fault::Code(code) => code.into_owned(),
-                    Fault::Wrong(_) => "wrong_answer".to_owned(),
-                };
-                *seen.errors.entry(code).or_default() += 1;
-                self.live.failed();
+                seen.errors.add(&fault);
+                self.live.failed(&fault);
             }
         }
     }
@@ -192,7 +189,7 @@ impl Failover {
                 acknowledged: Vec::new(),
                 last: Instant::now(),
                 gap: Duration::ZERO,
-                errors: BTreeMap::new(),
+                errors: ErrorCounts::default(),
                 not_started: 0,
             }),
         });
@@ -311,7 +308,7 @@ impl Failover {
             calm_gap_ms: calm_gap.as_secs_f64() * 1e3,
             rounds,
             acknowledged: seen.acknowledged.len() as u64,
-            errors: seen.errors.clone(),
+            errors: seen.errors.by_code().clone(),
             not_started: seen.not_started,
             lost: found.lost,
             unacknowledged: found.unacknowledged,
@@ -422,7 +419,7 @@ mod tests {
             acknowledged: Vec::new(),
             last: Instant::now(),
             gap: Duration::ZERO,
-            errors: BTreeMap::new(),
+            errors: ErrorCounts::default(),
             not_started: 0,
         };
         for ms in [10, 250, 20] {

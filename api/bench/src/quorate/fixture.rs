@@ -4,9 +4,11 @@ use std::ops::Range;
 
 use anyhow::{Context, Result, ensure};
 use futures::{StreamExt, TryStreamExt, stream};
-use quorate_client::wire::{BatchMessage, NewRoom, NewUser, RoomKind};
+use quorate_client::wire::{BatchMessage, NewRoom, NewUser, OpenSession, RoomKind};
 use quorate_client::{Client, Error};
+use reqwest::header::HeaderValue;
 
+use super::http::bearer;
 use super::text::Texts;
 
 /// The maximum number of rooms in a run.
@@ -41,6 +43,8 @@ pub struct Fixture {
     client: Client,
     tag: String,
     wanted: FixtureSpec,
+    /// The `Authorization` header of each user's session. It is empty if the users have no sessions.
+    sessions: Vec<HeaderValue>,
 }
 
 impl Fixture {
@@ -61,6 +65,7 @@ impl Fixture {
             client: client.clone(),
             tag: tag(&wanted.prefix),
             wanted,
+            sessions: Vec::new(),
         };
         if stage.wanted.members > 0 {
             say(&format!("making {} users", stage.wanted.members));
@@ -76,6 +81,22 @@ impl Fixture {
         Ok(stage)
     }
 
+    /// Opens a session for each user. The workloads then send a user's own token with each request.
+    ///
+    /// # Errors
+    /// Fails if a request fails, for example because the client is not an admin.
+    #[doc(hidden)]
+    pub async fn with_sessions(mut self) -> Result<Self> {
+        let open = async |index| {
+            let (user, settings) = (self.user(index), OpenSession::default());
+            bearer(&self.client.open_session(&user, &settings).await?.token)
+        };
+        let sessions = stream::iter(0..self.wanted.members).map(open).buffered(AT_ONCE);
+        let sessions = sessions.try_collect().await;
+        self.sessions = sessions.context("failed to open the sessions of the benchmark's users")?;
+        Ok(self)
+    }
+
     /// Uses the rooms and users of an earlier run, or a server that imitates them, without creating anything. `tag` is
     /// that run's [`Fixture::tag`].
     pub fn made_before(client: &Client, tag: &str, wanted: FixtureSpec) -> Self {
@@ -83,6 +104,7 @@ impl Fixture {
             client: client.clone(),
             tag: tag.to_owned(),
             wanted,
+            sessions: Vec::new(),
         }
     }
 
@@ -98,6 +120,7 @@ impl Fixture {
                 messages: 0,
                 text_bytes: 0,
             },
+            sessions: Vec::new(),
         }
     }
 
@@ -138,6 +161,11 @@ impl Fixture {
             0 => None,
             members => Some(self.user(client % members)),
         }
+    }
+
+    /// Returns the `Authorization` header of the user that this client acts as, if that user has a session.
+    pub(crate) fn session_of(&self, client: usize) -> Option<&HeaderValue> {
+        self.sessions.get(client % self.users())
     }
 
     /// Returns the number of different users that the clients act as, which is at least 1.

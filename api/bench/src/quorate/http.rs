@@ -95,10 +95,7 @@ impl Http {
         let mut headers = HeaderMap::new();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
         if let Some(token) = &wiring.token {
-            quorate_client::secret::check_token(token).map_err(anyhow::Error::msg)?;
-            let mut value = HeaderValue::from_str(&format!("Bearer {token}"))?;
-            value.set_sensitive(true);
-            headers.insert(AUTHORIZATION, value);
+            headers.insert(AUTHORIZATION, bearer(token)?);
         }
         let count = match wiring.protocol {
             Protocol::Http1 => 1,
@@ -171,10 +168,20 @@ impl Http {
         headers
     }
 
+    /// Returns the request headers of the user that this client acts as. A user's session replaces all other
+    /// credentials.
+    pub(crate) fn headers_of(&self, stage: &Fixture, client: usize) -> HeaderMap {
+        let Some(session) = stage.session_of(client) else {
+            return self.headers(stage.user_of(client).as_deref());
+        };
+        let mut headers = self.headers.clone();
+        headers.insert(AUTHORIZATION, session.clone());
+        headers
+    }
+
     /// Returns the request headers for each user that the clients act as.
     pub(crate) fn headers_by_user(&self, stage: &Fixture) -> Vec<HeaderMap> {
-        let users = (0..stage.users()).map(|user| stage.user_of(user));
-        users.map(|user| self.headers(user.as_deref())).collect()
+        (0..stage.users()).map(|user| self.headers_of(stage, user)).collect()
     }
 
     /// Returns the URL of `path` on each node. Build these once and clone them for each request.
@@ -236,6 +243,14 @@ impl Http {
         let body = response.bytes().await.map_err(|error| connection_fault(&error))?;
         Err(refusal_fault(status, &body))
     }
+}
+
+/// Returns the `Authorization` header for a token. Its `Debug` output omits the token.
+pub(crate) fn bearer(token: &str) -> Result<HeaderValue> {
+    quorate_client::secret::check_token(token).map_err(anyhow::Error::msg)?;
+    let mut value = HeaderValue::from_str(&format!("Bearer {token}"))?;
+    value.set_sensitive(true);
+    Ok(value)
 }
 
 fn check_status(answer: Response) -> Result<Bytes, Fault> {

@@ -103,7 +103,7 @@ impl Locks {
         };
         Ok(Self {
             locks: (0..locks).map(make).collect(),
-            headers: http.headers(stage.user_of(0).as_deref()),
+            headers: http.headers_of(stage, 0),
             http,
             hold,
             wait,

@@ -8,6 +8,7 @@ mod fixture;
 mod http;
 mod locks;
 mod mixed;
+mod readers;
 mod reads;
 mod sends;
 mod socket;
@@ -22,6 +23,8 @@ pub use fixture::{Fixture, FixtureSpec, MEMBERS_MAX, ROOMS_MAX};
 pub use http::{Http, HttpOptions, Protocol};
 pub use locks::{Locks, OWNERS_MAX};
 pub use mixed::Mixed;
+#[doc(hidden)]
+pub use readers::Readers;
 pub use reads::{PageStart, Pages, Reads};
 pub use sends::{Batches, Sends, Transport};
 pub use socket::Sockets;

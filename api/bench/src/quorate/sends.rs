@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::{BufMut, Bytes, BytesMut};
 use quorate_client::{Error, Level};
@@ -11,6 +12,7 @@ use serde::Deserialize;
 
 use super::fixture::Fixture;
 use super::http::{Http, encode, parse};
+use super::readers::Readers;
 use super::scatter;
 use super::socket::Sockets;
 use super::text::{Content, Texts};
@@ -35,9 +37,10 @@ pub(crate) struct Senders {
     pub(crate) stage: Arc<Fixture>,
     pub(crate) texts: Texts,
     transport: PreparedTransport,
-    /// The random prefix of this run's idempotency keys, which imitate the keys that the client library generates.
-    /// `None` if no keys are sent.
-    keys: Option<u64>,
+    /// Whether each request has an idempotency key.
+    keyed: bool,
+    /// The highest seq of each room that a single send was acknowledged with.
+    pub(crate) acknowledged: Arc<[AtomicU64]>,
 }
 
 /// A transport with the prepared parts of its requests.
@@ -123,7 +126,8 @@ impl Senders {
         Self {
             texts: stage.texts(),
             transport: PreparedTransport::new(transport, &stage, batch),
-            keys: keyed.then(rand::random),
+            keyed,
+            acknowledged: (0..stage.rooms()).map(|_| AtomicU64::new(0)).collect(),
             stage,
         }
     }
@@ -134,7 +138,7 @@ impl Senders {
     }
 
     async fn post(&self, call: Call, room: usize, content: Content) -> Result<Bytes, Fault> {
-        let key = self.keys.map(|run| format!("{run:016x}-{}", call.number));
+        let key = self.keyed.then(random_key);
         match &self.transport {
             PreparedTransport::Http { http, urls, headers } => {
                 let url = urls[room][call.client % http.nodes()].clone();
@@ -174,6 +178,7 @@ impl Senders {
         let room = self.room_of(call.number);
         let answer = self.post(call, room, Content::Message(number)).await?;
         let Sent { seq } = parse(&answer)?;
+        self.acknowledged[room].fetch_max(seq, Ordering::Relaxed);
         Ok(SentMessage { room, seq, number })
     }
 
@@ -209,6 +214,13 @@ impl Senders {
     }
 }
 
+/// Returns a random key in the form of a UUID, as the client library does. Keys that count upwards would be stored next
+/// to each other, which is cheaper.
+fn random_key() -> String {
+    let (a, b, c, d, e): (u32, u16, u16, u16, u64) = rand::random();
+    format!("{a:08x}-{b:04x}-{c:04x}-{d:04x}-{:012x}", e >> 16)
+}
+
 /// The `send` workload, which sends one message per request.
 #[derive(Debug)]
 pub struct Sends(Senders);
@@ -216,6 +228,15 @@ pub struct Sends(Senders);
 impl Sends {
     pub fn new(transport: Transport, stage: Arc<Fixture>, keyed: bool) -> Self {
         Self(Senders::new(transport, stage, keyed, false))
+    }
+
+    /// Opens `count` streams that follow these sends. They are spread over the rooms, the users and the nodes.
+    ///
+    /// # Errors
+    /// Fails if not all streams can be opened.
+    #[doc(hidden)]
+    pub async fn readers(&self, http: Arc<Http>, count: usize) -> anyhow::Result<Readers> {
+        Readers::open(http, &self.0.stage, count, self.0.acknowledged.clone()).await
     }
 }
 
@@ -292,3 +313,6 @@ impl Target for Batches {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -75,7 +75,7 @@ impl Sockets {
             let (orders, received) = mpsc::channel(QUEUE);
             let driver = Driver {
                 node: http.url(socket, "/v1/ws"),
-                headers: http.headers(stage.user_of(socket).as_deref()),
+                headers: http.headers_of(stage, socket),
                 trust: http.trust().cloned(),
                 requests: received,
             };

@@ -1,7 +1,7 @@
 //! `streams`: measures how long messages take to reach subscribers.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::AtomicU64;
 
 use anyhow::Result;
 use serde::Serialize;
@@ -22,23 +22,18 @@ use crate::target::{Call, Done, Fault, Target, VerifyError};
 pub(crate) struct TimedSends {
     senders: Senders,
     clock: Clock,
-    /// The highest acknowledged seq of each room.
-    acknowledged: Vec<AtomicU64>,
 }
 
 impl TimedSends {
     pub(crate) fn new(http: Arc<Http>, stage: Arc<Fixture>, clock: Clock) -> Self {
         Self {
-            acknowledged: (0..stage.rooms()).map(|_| AtomicU64::new(0)).collect(),
             senders: Senders::new(Transport::Http(http), stage, false, false),
             clock,
         }
     }
 
     pub(crate) async fn send(&self, call: Call) -> Result<SentMessage, Fault> {
-        let placed = self.senders.send_as(call, self.clock.now()).await?;
-        self.acknowledged[placed.room()].fetch_max(placed.seq(), Ordering::Relaxed);
-        Ok(placed)
+        self.senders.send_as(call, self.clock.now()).await
     }
 
     pub(crate) async fn read_back(&self, placed: &SentMessage) -> Result<(), VerifyError> {
@@ -46,7 +41,7 @@ impl TimedSends {
     }
 
     pub(crate) fn acknowledged(&self) -> &[AtomicU64] {
-        &self.acknowledged
+        &self.senders.acknowledged
     }
 }
 

@@ -131,8 +131,9 @@ impl Subscribers {
                 last_seq: AtomicU64::new(0),
             });
             let path = format!("/v1/rooms/{}/stream", encode(&stage.room(room)));
-            let url = shared.http.url(number / stage.rooms(), &path);
-            let headers = shared.http.headers(stage.user_of(number).as_deref());
+            // Each room starts at another node, so that a single subscriber in each room also uses all nodes.
+            let url = shared.http.url(room + number / stage.rooms(), &path);
+            let headers = shared.http.headers_of(stage, number);
             tasks.spawn(follow(shared.clone(), reader.clone(), url, headers));
             readers.push(reader);
         }

@@ -278,3 +278,19 @@ fn an_invalid_plan_is_refused() {
         assert!(bad.check().is_err(), "{bad:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_refusal_in_the_warm_up_is_kept_with_its_code() {
+    let fake = Fake::new(async |call: Call| {
+        sleep(ms(100)).await;
+        match call.number {
+            0 => Err(Fault::code("overloaded")),
+            _ => Ok(()),
+        }
+    });
+    let (mut plan, live) = (plan(CLOSED), Arc::<Live>::default());
+    plan.warm_up = ms(1000);
+    let report = run(Arc::new(fake), plan, live.clone()).await;
+    assert_eq!(report.errors_count(), 0);
+    assert_eq!(live.errors_by_code(), [("overloaded".to_owned(), 1)].into());
+}

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result as Anyhow, ensure};
 use quorate_bench::Live;
 use quorate_bench::quorate::{self, Disturber, FailoverReport, ROUNDS_MAX, Round};
+use quorate_bench::report::describe_errors;
 use quorate_client::Client;
 use serde::Serialize;
 use tokio::process::Command;
@@ -66,6 +67,10 @@ pub struct Failover {
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_time)]
     #[serde(serialize_with = "seconds")]
     recover_within: Duration,
+    /// Count the rounds whose gap is longer than this
+    #[arg(long, value_name = "TIME", default_value = "60ms", value_parser = parse_time)]
+    #[serde(serialize_with = "seconds")]
+    slow_after: Duration,
     #[command(flatten)]
     #[serde(flatten)]
     pub(super) rooms: Rooms,
@@ -108,14 +113,21 @@ impl Failover {
                 .await
                 .map_err(client_failure)?
         };
+        let slow_rounds = count_slow(&report.rounds, self.slow_after);
         let printed = RunOutput {
             workload: "failover",
             settings: setting.settings(&self),
-            report: &report,
+            report: &Outcome {
+                report: &report,
+                slow_rounds,
+            },
             left: setting.finish_test_data(&stage, self.rooms.cleanup).await?,
         };
         let header = ["round", "led", "leads", "gap ms", "gap of return ms", "terms"];
-        printed.print(&header, rows(&report), &remarks(&report), output)?;
+        let mut remarks = remarks(&report);
+        let slow = format!("gaps over {:?}: {slow_rounds} of {}", self.slow_after, self.rounds);
+        remarks.insert(1, slow);
+        printed.print(&header, rows(&report), &remarks, output)?;
         match report.lost {
             0 => Ok(()),
             lost => Err(Failure::Detected(
@@ -135,6 +147,19 @@ impl Failover {
             None => FailoverMethod::Transfer(client.clone()),
         }
     }
+}
+
+#[derive(Serialize)]
+struct Outcome<'a> {
+    #[serde(flatten)]
+    report: &'a FailoverReport,
+    /// The number of rounds whose gap was longer than `--slow-after`.
+    slow_rounds: usize,
+}
+
+pub(super) fn count_slow(rounds: &[Round], after: Duration) -> usize {
+    let after_ms = after.as_secs_f64() * 1e3;
+    rounds.iter().filter(|round| round.gap_ms > after_ms).count()
 }
 
 /// The way in which each round removes the leader.
@@ -198,12 +223,7 @@ fn rows(report: &FailoverReport) -> Vec<Vec<String>> {
 }
 
 fn remarks(report: &FailoverReport) -> Vec<String> {
-    let codes: Vec<String> = report.errors.iter().map(|(code, n)| format!("{code} {n}")).collect();
-    let errors = if codes.is_empty() {
-        "none".to_owned()
-    } else {
-        codes.join(", ")
-    };
+    let errors = describe_errors(&report.errors);
     let mut lines = vec![
         format!(
             "gap: median {:.1} ms, max {:.1} ms; {:.1} ms at most while nothing was disturbed",

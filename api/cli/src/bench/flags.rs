@@ -16,6 +16,8 @@ use crate::terminal::exit::Failure;
 const MESSAGE_BYTES_MAX: u64 = 64 << 10;
 /// The number of digits at the start of a message's text that hold its number.
 const NUMBER_BYTES: u64 = 16;
+/// The number of users to create, unless `--members` is given.
+const MEMBERS: usize = 8;
 const THREADS_MAX: u64 = 256;
 /// The maximum number of requests in flight with `--rate`, unless `--clients` is given.
 const OPEN_LOOP_IN_FLIGHT_MAX: usize = 1024;
@@ -92,9 +94,13 @@ pub(crate) struct Rooms {
     pub(super) rooms: u64,
     /// The number of users to create. Each user joins every room, and the benchmark's clients are spread over these
     /// users. With 0, all requests are made as root (the administrator). With --token or --as, no users are created,
-    /// and all requests are made as that user [default: 8]
+    /// and all requests are made as that user, unless you add --sessions [default: 8]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(0..=MEMBERS_MAX as u64))]
     pub(super) members: Option<u64>,
+    /// Open a session for each created user, and send that user's token with each request. With `--auth on`, --token
+    /// must be an admin's
+    #[arg(long)]
+    pub(super) sessions: bool,
     /// The size of each message's text. The first 16 bytes identify the message when it is read back
     #[arg(long, value_name = "BYTES", default_value_t = 256,
           value_parser = clap::value_parser!(u64).range(0..=MESSAGE_BYTES_MAX))]
@@ -105,12 +111,16 @@ pub(crate) struct Rooms {
 }
 
 impl Rooms {
-    pub(super) fn check(&self, one_user: bool) -> Result<(), Failure> {
-        match one_user && self.members.is_some_and(|members| members > 0) {
-            true => Err(Failure::Usage(
-                "with a token or --as, all requests are made by one user: omit --members".into(),
-            )),
-            false => Ok(()),
+    /// Returns the number of users to create. `one_user` says whether a token or `--as` was given.
+    pub(super) fn users(&self, one_user: bool) -> Result<usize, Failure> {
+        let usage = |why: &str| Err(Failure::Usage(why.into()));
+        match (self.sessions, one_user, self.members) {
+            (true, _, Some(0)) => usage("--sessions needs users: set --members to at least 1"),
+            (false, true, Some(1..)) => {
+                usage("with a token or --as, all requests are made by one user: omit --members, or add --sessions")
+            }
+            (false, true, _) => Ok(0),
+            (_, _, members) => Ok(members.map_or(MEMBERS, |members| members as usize)),
         }
     }
 
@@ -143,6 +153,9 @@ pub(crate) struct Load {
     /// The number of acknowledged operations to read back and verify after the run
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u64).range(0..=SAMPLE_MAX as u64))]
     pub(super) sample: u64,
+    /// Exit with 1 if any request was refused or failed, also during the warm-up
+    #[arg(long)]
+    pub(super) strict: bool,
 }
 
 #[derive(Debug, Clone, clap::Args, Serialize)]

@@ -70,7 +70,7 @@ impl Bench {
         }
         let (aim, rooms) = self.shared_flags();
         if let Some(rooms) = rooms {
-            rooms.check(global.has_fixed_user())?;
+            rooms.users(global.has_fixed_user())?;
         }
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(aim.threads as usize)
@@ -107,8 +107,8 @@ impl Bench {
 }
 
 impl Global {
-    /// Returns whether `--token` or `--as` fixes the user for all requests. The benchmark then cannot act as users that
-    /// it creates.
+    /// Returns whether `--token` or `--as` fixes the user for all requests. The benchmark then needs sessions to act
+    /// as the users that it creates.
     fn has_fixed_user(&self) -> bool {
         self.token.is_some() || self.acting.is_some()
     }

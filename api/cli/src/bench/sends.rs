@@ -4,10 +4,12 @@ use std::sync::Arc;
 
 use clap::ValueEnum;
 use quorate_bench::Report;
-use quorate_bench::quorate::{Batches, Sends, Sockets, Transport};
+use quorate_bench::quorate::{Batches, Readers, Sends, Sockets, Transport};
 use serde::Serialize;
 
 use super::flags::{Common, Http, count};
+use super::setup::client_failure;
+use super::streams::subscribers;
 use super::workload::{RunContext, Workload};
 use crate::terminal::exit::Failure;
 
@@ -57,11 +59,16 @@ const SEND_EXAMPLES: &str = "Examples:
   quorate bench send --clients 1
   quorate bench send --clients 256 --rooms 1000 --message-bytes 64 --cleanup
   quorate bench send --over ws --connections 64 --clients 1024       # 16 in flight on each WebSocket
-  quorate bench send --rate 3000 --duration 5m --nodes leader";
+  quorate bench send --rate 3000 --duration 5m --nodes leader
+  quorate bench send --sessions --members 64 --keyed --subscribers 10 --strict    # as people use it";
 
 #[derive(Debug, clap::Args, Serialize)]
 #[command(after_help = SEND_EXAMPLES)]
 pub struct Send {
+    /// The number of subscribers during the run. Each keeps a stream of one room's new messages open; they are spread
+    /// over rooms and nodes
+    #[arg(long, value_name = "N", default_value_t = 0, value_parser = subscribers())]
+    subscribers: u64,
     #[command(flatten)]
     #[serde(flatten)]
     sending: SendArgs,
@@ -86,7 +93,15 @@ impl Workload for Send {
     async fn work(&self, scene: RunContext) -> Result<Report, Failure> {
         let transport = self.sending.transport(&self.common, &scene);
         let sends = Sends::new(transport, scene.stage.clone(), self.sending.keyed);
-        scene.run(sends).await
+        let readers = sends.readers(scene.http.clone(), self.subscribers as usize).await;
+        let readers = readers.map_err(client_failure)?;
+        let mut report = scene.run(sends).await?;
+        report.errors.extend(readers.finish().await);
+        if let Some(&missing) = report.errors.get(Readers::NOT_DELIVERED) {
+            let what = format!("{missing} deliveries of acknowledged messages are missing");
+            report.read_back.add_lies(missing, vec![what]);
+        }
+        Ok(report)
     }
 }
 

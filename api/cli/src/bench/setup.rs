@@ -18,8 +18,6 @@ use crate::terminal::output::Output;
 
 /// The time-out for setup requests before the load, and for reading back after it.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(60);
-/// The number of users to create, unless `--members` is given.
-const MEMBERS: usize = 8;
 
 pub(super) struct Setup {
     pub(super) client: Client,
@@ -81,19 +79,19 @@ impl Setup {
 
     /// Creates the users and the rooms, and writes `messages` messages to each room.
     pub(super) async fn create_test_data(&self, rooms: &Rooms, messages: u64) -> Result<Arc<Fixture>, Failure> {
-        let members = match self.one_user {
-            true => 0,
-            false => rooms.members.map_or(MEMBERS, |members| members as usize),
-        };
         let wanted = FixtureSpec {
             prefix: self.prefix.clone(),
             rooms: rooms.rooms as usize,
-            members,
+            members: rooms.users(self.one_user)?,
             messages,
             text_bytes: rooms.message_bytes as usize,
         };
         let stage = Fixture::build(&self.client, wanted, progress::print_line).await;
-        Ok(Arc::new(stage.map_err(client_failure)?))
+        let mut stage = stage.map_err(client_failure)?;
+        if rooms.sessions {
+            stage = stage.with_sessions().await.map_err(client_failure)?;
+        }
+        Ok(Arc::new(stage))
     }
 
     /// Returns a fixture without test data, for a workload that needs no rooms.

@@ -1,6 +1,7 @@
 //! `quorate bench streams` and `mixed`: the workloads that send requests while subscribers have streams open.
 
 use quorate_bench::quorate::{self, Deliveries, StreamReport};
+use quorate_bench::report::describe_errors;
 use serde::Serialize;
 
 use super::flags::Common;
@@ -115,7 +116,7 @@ impl Workload for Mixed {
     }
 }
 
-fn subscribers() -> clap::builder::RangedU64ValueParser {
+pub(super) fn subscribers() -> clap::builder::RangedU64ValueParser {
     clap::value_parser!(u64).range(0..=quorate_bench::plan::CLIENTS_MAX as u64)
 }
 
@@ -133,11 +134,8 @@ pub(super) fn delivery_lines(deliveries: &Deliveries) -> Vec<String> {
         ),
     ];
     if !deliveries.interruptions.is_empty() {
-        let codes = deliveries.interruptions.iter().map(|(code, n)| format!("{code} {n}"));
-        lines.push(format!(
-            "  streams that ended and were resumed: {}",
-            codes.collect::<Vec<_>>().join(", ")
-        ));
+        let codes = describe_errors(&deliveries.interruptions);
+        lines.push(format!("  streams that ended and were resumed: {codes}"));
     }
     lines
 }

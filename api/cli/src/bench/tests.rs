@@ -74,3 +74,42 @@ fn the_output_includes_the_flags() {
     assert_eq!((&flags["http"], &flags["nodes"]), (&"2".into(), &"all".into()));
     assert_eq!((&flags["warm_up"], &flags["message_bytes"]), (&1.5.into(), &256.into()));
 }
+
+#[test]
+fn a_token_allows_many_users_only_with_sessions() {
+    for (flags, has_token, users) in [
+        ("", false, Some(8)),
+        ("", true, Some(0)),
+        (" --members 64", true, None),
+        (" --members 64 --sessions", true, Some(64)),
+        (" --sessions", true, Some(8)),
+        (" --members 0 --sessions", false, None),
+    ] {
+        let bench = parse(&format!("quorate bench send{flags}")).expect(flags);
+        let rooms = bench.shared_flags().1.expect("sends have rooms");
+        assert_eq!(rooms.users(has_token).ok(), users, "{flags}, {has_token}");
+    }
+}
+
+#[test]
+fn a_strict_run_names_the_errors_of_the_warm_up_and_of_readers() {
+    let reported = [("overloaded".to_owned(), 1), ("reader_slow_consumer".to_owned(), 1)].into();
+    let checked = workload::check_no_errors(&reported, [("overloaded".to_owned(), 3)].into());
+    let Err(Failure::Detected(_, _, why)) = checked else {
+        panic!("{checked:?}");
+    };
+    assert!(why.ends_with(": overloaded 3, reader_slow_consumer 1"), "{why}");
+    assert!(workload::check_no_errors(&[].into(), [].into()).is_ok());
+}
+
+#[test]
+fn only_gaps_over_the_limit_are_slow() {
+    let rounds = [12.0, 60.0, 60.1, 410.0].map(|gap_ms| quorate_bench::quorate::Round {
+        leader_before: 1,
+        leader_after: 2,
+        gap_ms,
+        mend_gap_ms: 100.0,
+        terms: 1,
+    });
+    assert_eq!(failover::count_slow(&rounds, Duration::from_millis(60)), 2);
+}

@@ -1,8 +1,10 @@
 //! The steps that most workloads share: create rooms, run the load plan against them, and print the results.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use quorate_bench::quorate::{Fixture, Http, StreamReport};
+use quorate_bench::report::describe_errors;
 use quorate_bench::{Live, Plan, Report, Target, run};
 use serde::Serialize;
 
@@ -93,23 +95,44 @@ pub(super) async fn run_workload<W: Workload>(workload: W, global: &Global, outp
     let plan = load.plan(rate, global.request_timeout())?;
     let setting = Setup::new(aim, plan.load.clients(), global).await?;
     let stage = setting.create_test_data(rooms, workload.messages()).await?;
-    let work = async |live| {
+    let work = async |live: Arc<Live>| {
         let scene = RunContext {
             plan,
             http: setting.http.clone(),
             stage: stage.clone(),
-            live,
+            live: live.clone(),
         };
-        workload.work(scene).await
+        workload.work(scene).await.map(|outcome| (outcome, live))
     };
-    let outcome = with_progress(plan, W::UNITS, work).await?;
+    let (outcome, live) = with_progress(plan, W::UNITS, work).await?;
     let printed = RunOutput {
         workload: W::NAME,
         settings: setting.settings(&workload),
         report: &outcome,
         left: setting.finish_test_data(&stage, rooms.cleanup).await?,
     };
-    print_and_check(&printed, outcome.report(), W::UNITS, outcome.remarks(), output)
+    print_and_check(&printed, outcome.report(), W::UNITS, outcome.remarks(), output)?;
+    match load.strict {
+        true => check_no_errors(&outcome.report().errors, live.errors_by_code()),
+        false => Ok(()),
+    }
+}
+
+/// Fails and names the causes if there are errors. `of_requests` includes the warm-up, and `reported` includes the
+/// errors of readers.
+pub(super) fn check_no_errors(
+    reported: &BTreeMap<String, u64>,
+    of_requests: BTreeMap<String, u64>,
+) -> Result<(), Failure> {
+    let mut errors = reported.clone();
+    errors.extend(of_requests);
+    match errors.is_empty() {
+        true => Ok(()),
+        false => Err(Failure::unavailable(format!(
+            "requests were refused or failed: {}",
+            describe_errors(&errors)
+        ))),
+    }
 }
 
 /// Runs `work` while showing its progress.
