@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use quorate_bench::report::describe_errors;
 use quorate_bench::{ReadBack, Report};
 use serde::Serialize;
 
@@ -18,6 +19,7 @@ pub(crate) struct Sample {
     /// The median latency of an operation. A batch counts as one operation.
     pub(crate) p50_ms: f64,
     pub(crate) p99_ms: f64,
+    /// The number of refused and failed operations by code, including those of the warm-up.
     pub(crate) errors: BTreeMap<String, u64>,
     /// CPU microseconds per unit, for all servers together.
     pub(crate) servers_us: f64,
@@ -55,7 +57,7 @@ impl Outages {
 }
 
 impl Sample {
-    pub(crate) fn new(report: Report, cost: &Cost) -> Self {
+    pub(crate) fn new(report: Report, cost: &Cost, errors: BTreeMap<String, u64>) -> Self {
         let times = report.times[0].percentiles;
         let a_unit = |seconds: f64| match cost.units {
             0 => 0.0,
@@ -68,7 +70,7 @@ impl Sample {
             servers_us: a_unit(cost.cpu.servers),
             generator_us: a_unit(cost.cpu.generator),
             catch_up_ms: cost.catch_up.as_secs_f64() * 1e3,
-            errors: report.errors,
+            errors,
             read_back: report.read_back,
         }
     }
@@ -90,8 +92,12 @@ pub(crate) struct Medians {
     pub(crate) per_second_lowest: f64,
     pub(crate) per_second_highest: f64,
     pub(crate) p50_ms: f64,
+    /// The lowest and the highest figure of any round.
+    pub(crate) p50_ms_range: [f64; 2],
     pub(crate) p99_ms: f64,
+    pub(crate) p99_ms_range: [f64; 2],
     pub(crate) servers_us: f64,
+    pub(crate) servers_us_range: [f64; 2],
     pub(crate) generator_us: f64,
     pub(crate) catch_up_ms: f64,
     /// Error counts by code, summed over all rounds.
@@ -127,16 +133,37 @@ impl Figures {
         self.cells.get(&(work, subject)).map(|samples| medians(samples))
     }
 
-    /// Returns whether every sampled acknowledged write was read back correctly.
-    pub(crate) fn all_read_back(&self) -> bool {
-        self.cells.values().flatten().all(|sample| sample.read_back.is_good())
-            && self.outages.values().all(|outages| outages.read_back.is_good())
+    /// Returns a line for each reason why the comparison fails: a request was refused or failed, or an acknowledged
+    /// write was not read back. Requests may fail while a leader is silent.
+    pub(crate) fn failures(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        let mut check = |subject: SystemKind, work: Workload, errors: &BTreeMap<String, u64>, back: &ReadBack| {
+            let run = format!("{}: {}", subject.title(), work.title());
+            if !errors.is_empty() {
+                lines.push(format!("{run}: refused or failed: {}", describe_errors(errors)));
+            }
+            if !back.is_good() {
+                lines.push(format!("{run}: not read back: {}", back.told.join("; ")));
+            }
+        };
+        for (work, subject, samples) in self.cells() {
+            let all = medians(samples);
+            check(subject, work, &all.errors, &all.read_back);
+        }
+        for (subject, outages) in &self.outages {
+            check(*subject, Workload::SilentLeader, &BTreeMap::new(), &outages.read_back);
+        }
+        lines
     }
 }
 
 fn medians(samples: &[Sample]) -> Medians {
     let of = |figure: fn(&Sample) -> f64| median(samples.iter().map(figure).collect());
-    let rates = || samples.iter().map(|sample| sample.per_second);
+    let range = |figure: fn(&Sample) -> f64| {
+        let all = || samples.iter().map(figure);
+        [all().fold(f64::INFINITY, f64::min), all().fold(0.0, f64::max)]
+    };
+    let [per_second_lowest, per_second_highest] = range(|sample| sample.per_second);
     let mut errors = BTreeMap::<String, u64>::new();
     let mut read_back = ReadBack::default();
     for sample in samples {
@@ -148,11 +175,14 @@ fn medians(samples: &[Sample]) -> Medians {
     Medians {
         rounds: samples.len(),
         per_second: of(|sample| sample.per_second),
-        per_second_lowest: rates().fold(f64::INFINITY, f64::min),
-        per_second_highest: rates().fold(0.0, f64::max),
+        per_second_lowest,
+        per_second_highest,
         p50_ms: of(|sample| sample.p50_ms),
+        p50_ms_range: range(|sample| sample.p50_ms),
         p99_ms: of(|sample| sample.p99_ms),
+        p99_ms_range: range(|sample| sample.p99_ms),
         servers_us: of(|sample| sample.servers_us),
+        servers_us_range: range(|sample| sample.servers_us),
         generator_us: of(|sample| sample.generator_us),
         catch_up_ms: of(|sample| sample.catch_up_ms),
         errors,
@@ -206,7 +236,8 @@ pub(crate) mod tests {
         let (mut figures, mut lossy) = (Figures::default(), outages(&[400.0]));
         lossy.read_back.add_lies(1, vec!["message 7 is not there".into()]);
         figures.add_outages(SystemKind::Nats, &lossy);
-        assert!(!figures.all_read_back());
+        let line = "JetStream: a silent leader: not read back: message 7 is not there";
+        assert_eq!(figures.failures(), [line]);
     }
 
     #[test]
@@ -231,13 +262,15 @@ pub(crate) mod tests {
         assert_eq!((found.rounds, found.per_second), (3, 200.0));
         assert_eq!((found.per_second_lowest, found.per_second_highest), (100.0, 300.0));
         assert_eq!((found.p50_ms, found.p99_ms), (5.0, 10.0));
+        assert_eq!((found.p50_ms_range, found.p99_ms_range), ([1.0, 9.0], [2.0, 18.0]));
         assert_eq!(found.errors, [("overloaded".to_owned(), 6)].into());
         assert_eq!((found.read_back.asked, found.read_back.held), (9, 9));
-        assert!(figures.all_read_back());
+        let line = "Quorate: writes, 64 clients: refused or failed: overloaded 6";
+        assert_eq!(figures.failures(), [line]);
 
         let mut liar = sample(1.0, 1.0, 1.0);
         liar.read_back.add_lies(1, vec!["message 7 is not there".into()]);
         figures.add(SystemKind::Nats, Workload::Write1, liar);
-        assert!(!figures.all_read_back());
+        assert_eq!(figures.failures().len(), 2);
     }
 }

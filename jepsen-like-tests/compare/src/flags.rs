@@ -1,6 +1,7 @@
 //! The command line.
 
 use std::net::SocketAddr;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -17,23 +18,27 @@ const PAUSES_MAX: u64 = 100;
 const THREADS_MAX: u64 = 64;
 /// The maximum number of rooms, key prefixes or subjects that writes are spread over.
 const ROOMS_MAX: u64 = 1000;
+const READERS_MAX: u64 = 1000;
+/// The number of rounds that the headline's medians need.
+pub(crate) const HEADLINE_ROUNDS: u64 = 3;
 
 const EXAMPLES: &str = "Examples:
-  compare                                              everything: about an hour
+  compare                                              all but the workloads sustained-…: about an hour
+  compare --work chat-64                               only the headline
   compare --rounds 1 --duration 2s --sustain 5s        a quick first run
   compare --only quorate,bare --work write-64,write-256
   compare --work silent-leader --rounds 1 --pauses 5   only the time to replace a leader
   compare --out figures                                compare.json, compare.md and compare.svg in figures/
 
 CPU time counts until every node has caught up. A Quorate node has then applied and indexed all writes, and has
-delivered them to its open feed.
+delivered them to its readers.
 
 etcd, nats-server and PostgreSQL must be installed (cluster-scripts/compare provides them), unless --only
 leaves them out. Nothing else should run on the machine meanwhile. Ctrl-C stops all servers; the results of the
 finished rounds stay in --out.
 
 Exit codes: 0 done, whether targets were reached or not; 1 an acknowledged write was wrong or could not be read
-back; 2 the comparison could not run.";
+back, or a request was refused or failed; 2 the comparison could not run.";
 
 #[derive(Debug, Parser)]
 #[command(
@@ -64,12 +69,12 @@ pub(crate) struct Run {
     /// How long to measure each short workload, such as 500ms, 2.5s or 1m. A number without a unit means seconds
     #[arg(long, value_name = "TIME", default_value = "4s", value_parser = parse_time)]
     pub(crate) duration: Duration,
-    /// How long to measure each sustained workload
+    /// How long to measure each sustained workload: chat-… and sustained-…
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = parse_time)]
     pub(crate) sustain: Duration,
-    /// How many of the rounds include the sustained workloads
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(0..=ROUNDS_MAX))]
-    pub(crate) sustained_rounds: u64,
+    /// How many of the rounds include the sustained workloads [default: 3 for chat-64, 1 for the others]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(0..=ROUNDS_MAX))]
+    sustained_rounds: Option<u64>,
     /// How long to run each workload before measuring it
     #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse_time)]
     pub(crate) warm_up: Duration,
@@ -79,7 +84,7 @@ pub(crate) struct Run {
     /// Run only these systems
     #[arg(long, value_name = "SYSTEM,…", value_enum, value_delimiter = ',')]
     pub(crate) only: Vec<SystemKind>,
-    /// Run only these workloads
+    /// Run only these workloads [default: all but sustained-…]
     #[arg(long, value_name = "WORK,…", value_enum, value_delimiter = ',')]
     pub(crate) work: Vec<Workload>,
     /// Number of rooms to spread writes and reads over (etcd: key prefixes; JetStream: subjects of one stream;
@@ -87,9 +92,12 @@ pub(crate) struct Run {
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=ROOMS_MAX))]
     pub(crate) rooms: u64,
     /// Number of those rooms whose messages the open feed at each Quorate node delivers. A larger number than --rooms
-    /// means all rooms
+    /// means all rooms. The chat workloads have --readers instead
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=ROOMS_MAX))]
     pub(crate) feed_rooms: u64,
+    /// Number of readers in Quorate's chat workloads. Each follows one room; they are spread over the rooms and nodes
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(0..=READERS_MAX))]
+    pub(crate) readers: u64,
     /// Number of acknowledged writes to read back after each workload in each round
     #[arg(long, value_name = "N", default_value_t = 300, value_parser = clap::value_parser!(u64).range(1..=100_000))]
     pub(crate) sample: u64,
@@ -130,13 +138,25 @@ impl Run {
     /// Returns the selected workloads that this system supports, and those that they need, in order.
     pub(crate) fn workloads(&self, subject: SystemKind) -> Vec<Workload> {
         let all = Workload::ALL.into_iter().filter(|work| subject.supports(*work));
-        let needs_top_rate = self
-            .work
-            .iter()
-            .any(|work| work.needs_top_rate() && subject.supports(*work));
-        let is_needed = |work: Workload| needs_top_rate && work == Workload::Sustained256;
-        all.filter(|work| self.work.is_empty() || self.work.contains(work) || is_needed(*work))
+        if self.work.is_empty() {
+            return all.filter(|work| work.is_default()).collect();
+        }
+        let named = || self.work.iter().filter(|named| subject.supports(**named));
+        all.filter(|work| named().any(|named| named == work || named.top_rate_from().first() == Some(work)))
             .collect()
+    }
+
+    /// Returns the rounds in which a workload runs, counted from 0.
+    pub(crate) fn rounds_of(&self, work: Workload) -> Range<u64> {
+        let headline = self.rounds.min(HEADLINE_ROUNDS);
+        match (work, self.sustained_rounds) {
+            _ if !work.is_sustained() => 0..self.rounds,
+            (_, Some(rounds)) => 0..self.rounds.min(rounds),
+            (Workload::Chat64, None) => 0..headline,
+            // Its rate is a share of the headline's median, so it waits for the headline's last round.
+            (Workload::ChatLong, None) => headline - 1..headline,
+            (_, None) => 0..1,
+        }
     }
 }
 
@@ -175,10 +195,12 @@ mod tests {
     }
 
     #[test]
-    fn all_systems_and_workloads_run_unless_flags_select_fewer() {
+    fn flags_select_systems_and_workloads() {
         let flags = run("").expect("no flag is needed");
         assert_eq!(flags.subjects(), SystemKind::ALL);
-        assert_eq!(flags.workloads(SystemKind::Quorate), Workload::ALL);
+        let (defaults, named) = Workload::ALL.split_at(14);
+        assert_eq!(flags.workloads(SystemKind::Quorate), defaults);
+        assert!(named.iter().all(|work| work.name().starts_with("sustained-")));
         assert!(!flags.workloads(SystemKind::Nats).contains(&Workload::ReadOne));
         let flags = run("--only nats-sync,postgres").expect("a line");
         assert_eq!(flags.subjects(), [SystemKind::NatsSync, SystemKind::Postgres]);
@@ -189,6 +211,37 @@ mod tests {
             [Workload::Write64, Workload::ReadOne]
         );
         assert_eq!(flags.duration, Duration::from_millis(500));
+    }
+
+    #[test]
+    fn a_share_of_a_top_rate_needs_that_rate() {
+        let flags = run("--work chat-long,sustained-long").expect("a line");
+        let names: Vec<_> = flags
+            .workloads(SystemKind::Quorate)
+            .into_iter()
+            .map(Workload::name)
+            .collect();
+        assert_eq!(names, ["chat-64", "chat-long", "sustained-256", "sustained-long"]);
+        assert_eq!(flags.workloads(SystemKind::Etcd), []);
+    }
+
+    #[test]
+    fn the_headline_has_three_rounds_and_the_long_run_follows_the_last() {
+        let works = [
+            Workload::Write1,
+            Workload::Chat64,
+            Workload::ChatLong,
+            Workload::Sustained64,
+        ];
+        for (line, expected) in [
+            ("", [0..5, 0..3, 2..3, 0..1]),
+            ("--rounds 1", [0..1, 0..1, 0..1, 0..1]),
+            ("--sustained-rounds 0", [0..5, 0..0, 0..0, 0..0]),
+            ("--sustained-rounds 9", [0..5, 0..5, 0..5, 0..5]),
+        ] {
+            let flags = run(line).expect(line);
+            assert_eq!(works.map(|work| flags.rounds_of(work)), expected, "{line}");
+        }
     }
 
     #[test]

@@ -33,8 +33,8 @@ use self::flags::{Cli, Command};
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
-/// The exit code if an acknowledged write was wrong or could not be read back.
-const READ_BACK_FAILED: u8 = 1;
+/// The exit code if an acknowledged write was wrong or could not be read back, or a request was refused or failed.
+const CHECK_FAILED: u8 = 1;
 /// The exit code if the comparison could not run, for example because a system is not installed.
 const FAILED: u8 = 2;
 /// The exit code after SIGINT or SIGTERM.
@@ -68,8 +68,11 @@ fn compare(flags: flags::Run) -> anyhow::Result<ExitCode> {
         }
     });
     Ok(match ended? {
-        Some(true) => ExitCode::SUCCESS,
-        Some(false) => ExitCode::from(READ_BACK_FAILED),
+        Some(failures) if failures.is_empty() => ExitCode::SUCCESS,
+        Some(failures) => {
+            failures.iter().for_each(|failure| eprintln!("compare: {failure}"));
+            ExitCode::from(CHECK_FAILED)
+        }
         None => {
             eprintln!("compare: interrupted; all servers are stopped; results of finished rounds are in --out");
             ExitCode::from(INTERRUPTED)

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use quorate_bench::ReadBack;
+use quorate_bench::report::describe_errors;
 
 use crate::bare::RecordedResponses;
 use crate::figures::{Figures, Outages, Sample};
@@ -16,7 +17,7 @@ use crate::servers::{find, version};
 use crate::sustained;
 use crate::system_kind::SystemKind;
 use crate::systems::{
-    Bare, Etcd, Nats, Postgres, Program, Quorate, RunSettings, Search, SyncMode, System, beside_this_program,
+    Bare, Etcd, Nats, Postgres, Program, Quorate, RunSettings, Setup, SyncMode, System, beside_this_program,
 };
 use crate::workload::{STEADY_PER_SECOND, VALUE_BYTES, Workload};
 
@@ -27,8 +28,8 @@ const AFTER_WORKLOAD: Duration = Duration::from_millis(600);
 /// The rough time for one pause of a leader, averaged over the systems. Used for the same estimate.
 const PAUSE: Duration = Duration::from_secs(6);
 
-/// Runs all rounds. Returns whether every sampled acknowledged write was read back correctly.
-pub(crate) async fn run(flags: &Run) -> Result<bool> {
+/// Runs all rounds. Returns the failures that [`Figures::failures`] finds.
+pub(crate) async fn run(flags: &Run) -> Result<Vec<String>> {
     let subjects: Vec<SystemKind> = flags.subjects();
     let order = subjects.iter().map(|subject| (*subject, flags.workloads(*subject)));
     let mut order: Vec<(SystemKind, Vec<Workload>)> = order.filter(|(_, works)| !works.is_empty()).collect();
@@ -55,21 +56,22 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
         per_second: STEADY_PER_SECOND,
         sample: flags.sample as usize,
         rooms: flags.rooms as usize,
+        readers: flags.readers as usize,
         pauses: flags.pauses,
     };
     let mut figures = Figures::default();
     let mut done = 0;
     loop {
         for (subject, works) in rotated(&order, done) {
-            let start = async || participants.start(*subject, flags, answers.as_ref()).await;
+            let start = async |work| participants.start(*subject, work, flags, answers.as_ref()).await;
             let context = |work: Workload| format!("{}: {}", subject.title(), work.title());
             let print = |work: Workload, result: String| {
                 let (round, rounds, subject, work) = (done + 1, flags.rounds, subject.title(), work.title());
                 print_progress(&format!("round {round}/{rounds}  {subject:<22}  {work:<44}  {result}"));
             };
             let (short, long) = works.split_at(works.partition_point(|work| !work.is_sustained()));
-            if !short.is_empty() {
-                let mut system = start().await?;
+            if let Some(&first) = short.first() {
+                let mut system = start(first).await?;
                 for &work in short {
                     if work == Workload::SilentLeader {
                         let outages = system.pause_leader(&how).await.context(context(work))?;
@@ -82,9 +84,9 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
                     }
                 }
             }
-            for &work in long.iter().filter(|_| done < flags.sustained_rounds) {
+            for &work in long.iter().filter(|work| flags.rounds_of(**work).contains(&done)) {
                 let measure = async |how: &RunSettings| {
-                    let sample = start().await?.run_workload(work, how).await?;
+                    let sample = start(work).await?.run_workload(work, how).await?;
                     print(work, describe_sample(&sample));
                     Ok(sample)
                 };
@@ -92,9 +94,10 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
                     duration: flags.sustain,
                     ..how
                 };
-                let top = [Workload::Sustained64, Workload::Sustained256]
-                    .into_iter()
-                    .filter_map(|work| Some(figures.medians(*subject, work)?.per_second))
+                let top = work
+                    .top_rate_from()
+                    .iter()
+                    .filter_map(|work| Some(figures.medians(*subject, *work)?.per_second))
                     .reduce(f64::max);
                 if let Some(sample) = sustained::run(work, how, top, measure).await.context(context(work))? {
                     figures.add(*subject, work, sample);
@@ -116,7 +119,7 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
         }
         if done == flags.rounds {
             println!("{}", report.text());
-            return Ok(figures.all_read_back());
+            return Ok(figures.failures());
         }
     }
 }
@@ -129,15 +132,14 @@ fn rotated<T>(order: &[T], round: u64) -> impl Iterator<Item = &T> {
 
 fn minutes(flags: &Run, order: &[(SystemKind, Vec<Workload>)]) -> u64 {
     let rounds = flags.rounds as u32;
-    let sustained = (flags.sustain + START_AND_STOP) * rounds.min(flags.sustained_rounds as u32);
-    let time = |work: &Workload| match work {
-        Workload::SilentLeader => PAUSE * flags.pauses as u32 * rounds,
+    let once = |work: Workload| match work {
+        Workload::SilentLeader => PAUSE * flags.pauses as u32,
         // Most systems need two or three tries.
-        Workload::SustainedRate => sustained * 5 / 2,
-        Workload::SustainedLong => sustained * sustained::LONG_TIMES,
-        _ if work.is_sustained() => sustained,
-        _ => (flags.warm_up + flags.duration + AFTER_WORKLOAD) * rounds,
+        Workload::SustainedRate => (flags.sustain + START_AND_STOP) * 5 / 2,
+        _ if work.is_sustained() => flags.sustain * work.times_as_long() + START_AND_STOP,
+        _ => flags.warm_up + flags.duration + AFTER_WORKLOAD,
     };
+    let time = |work: &Workload| once(*work) * flags.rounds_of(*work).count() as u32;
     let works: Duration = order.iter().flat_map(|(_, works)| works).map(time).sum();
     (works + START_AND_STOP * order.len() as u32 * rounds)
         .as_secs()
@@ -148,11 +150,12 @@ fn settings(flags: &Run, rounds_done: u64) -> Settings {
     Settings {
         rounds: rounds_done,
         duration_s: flags.duration.as_secs_f64(),
-        sustained_rounds: rounds_done.min(flags.sustained_rounds),
+        sustained_rounds: rounds_done.min(flags.rounds_of(Workload::Sustained64).end),
         sustain_s: flags.sustain.as_secs_f64(),
         warm_up_s: flags.warm_up.as_secs_f64(),
         rooms: flags.rooms,
         feed_rooms: flags.feed_rooms.min(flags.rooms),
+        readers: flags.readers,
         threads: flags.threads,
         sample: flags.sample,
         value_bytes: VALUE_BYTES,
@@ -160,10 +163,9 @@ fn settings(flags: &Run, rounds_done: u64) -> Settings {
 }
 
 fn describe_sample(sample: &Sample) -> String {
-    let errors: u64 = sample.errors.values().sum();
-    let errors = match errors {
-        0 => String::new(),
-        errors => format!(", {errors} errors"),
+    let errors = match sample.errors.is_empty() {
+        true => String::new(),
+        false => format!(", errors: {}", describe_errors(&sample.errors)),
     };
     format!(
         "{:>8.0}/s  p50 {:.2} ms  p99 {:.2} ms  CPU {:.0} µs{errors}{}",
@@ -279,13 +281,15 @@ impl Participants {
     async fn answers(&self, flags: &Run) -> Result<RecordedResponses> {
         print_progress("fetching the bare handler's responses from Quorate");
         let program = self.program(flags, self.quorate.clone());
-        let quorate = Quorate::start(&program, flags.rooms as usize, 1, Search::Default).await?;
+        let quorate = Quorate::start(&program, flags.rooms as usize, 1, Setup::Open).await?;
         RecordedResponses::fetch(&quorate).await
     }
 
+    /// Starts a system for `work`. A system that was started for one short workload can run all of them.
     async fn start(
         &self,
         subject: SystemKind,
+        work: Workload,
         flags: &Run,
         answers: Option<&RecordedResponses>,
     ) -> Result<Box<dyn System>> {
@@ -294,12 +298,15 @@ impl Participants {
         let program = &self.programs[&subject];
         let (rooms, feed_rooms) = (flags.rooms as usize, flags.feed_rooms as usize);
         let started: Result<Box<dyn System>> = match subject {
-            SystemKind::Quorate => Quorate::start(program, rooms, feed_rooms, Search::Default)
-                .await
-                .map(|system| Box::new(system) as _),
-            SystemKind::QuorateNoSearch => Quorate::start(program, rooms, feed_rooms, Search::Off)
-                .await
-                .map(|system| Box::new(system) as _),
+            SystemKind::Quorate | SystemKind::QuorateNoSearch => {
+                let setup = match subject {
+                    SystemKind::QuorateNoSearch => Setup::OpenWithoutSearch,
+                    _ if work.is_chat() => Setup::Accounts,
+                    _ => Setup::Open,
+                };
+                let started = Quorate::start(program, rooms, feed_rooms, setup).await;
+                started.map(|system| Box::new(system) as _)
+            }
             SystemKind::Bare => {
                 let answers = answers.expect("responses are fetched if the bare handler takes part");
                 Bare::start(program, answers).await.map(|system| Box::new(system) as _)

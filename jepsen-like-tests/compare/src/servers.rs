@@ -1,6 +1,8 @@
 //! Manages the processes of one system and their directory. Dropping `Servers` removes both. The processes also exit if
 //! this process dies for any reason.
 
+use std::fs::File;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -110,6 +112,14 @@ impl Drop for Servers {
             std::thread::sleep(Duration::from_millis(5));
         }
     }
+}
+
+/// Returns a random password or token of 32 characters. A server needs one because other users of this machine can reach
+/// its port.
+pub(crate) fn secret() -> Result<String> {
+    let mut bytes = [0; 16];
+    File::open("/dev/urandom")?.read_exact(&mut bytes)?;
+    Ok(hex::encode(bytes))
 }
 
 /// Returns `named` if it is given, or else looks for the program `name` on the PATH.

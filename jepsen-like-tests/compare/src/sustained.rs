@@ -8,9 +8,7 @@ use crate::workload::Workload;
 
 /// The p99 that a constant rate must stay below.
 pub(crate) const P99_MS_MAX: f64 = 50.0;
-/// How many times longer [`Workload::SustainedLong`] runs than the other sustained workloads.
-pub(crate) const LONG_TIMES: u32 = 5;
-/// The rate of [`Workload::SustainedLong`], as a share of the system's top rate.
+/// The rate of [`Workload::ChatLong`] and [`Workload::SustainedLong`], as a share of the system's top rate.
 const LONG_SHARE: f64 = 0.7;
 /// The shares of the top rate that [`Workload::SustainedRate`] tries, until one is held.
 const SHARES: [f64; 5] = [0.9, 0.7, 0.5, 0.3, 0.1];
@@ -36,10 +34,10 @@ pub(crate) async fn run(
         }
         return Ok(None);
     }
-    if work == Workload::SustainedLong {
+    if matches!(work, Workload::ChatLong | Workload::SustainedLong) {
         how.per_second = rate(LONG_SHARE)?;
-        how.duration *= LONG_TIMES;
     }
+    how.duration *= work.times_as_long();
     measure(&how).await.map(Some)
 }
 
@@ -59,6 +57,7 @@ mod tests {
                 per_second: 1.0,
                 sample: 1,
                 rooms: 1,
+                readers: 0,
                 pauses: 1,
             };
             // This system's p99 reaches the limit at 600 writes a second.
@@ -69,5 +68,6 @@ mod tests {
         assert_eq!(found(Workload::SustainedRate, 1_000.0).await, Some(500));
         assert_eq!(found(Workload::SustainedRate, 10_000.0).await, None);
         assert_eq!(found(Workload::SustainedLong, 1_000.0).await, Some(700));
+        assert_eq!(found(Workload::ChatLong, 1_000.0).await, Some(700));
     }
 }

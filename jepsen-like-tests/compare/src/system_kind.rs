@@ -51,7 +51,8 @@ impl SystemKind {
     pub(crate) fn supports(self, work: Workload) -> bool {
         match self {
             SystemKind::Quorate => true,
-            _ if work == Workload::SustainedLong => false,
+            _ if matches!(work, Workload::ChatLong | Workload::SustainedLong) => false,
+            SystemKind::Bare if work.is_chat() => false,
             SystemKind::QuorateNoSearch => work.is_batch() || work == Workload::Sustained64,
             SystemKind::Bare => (work.is_single_write() && work != Workload::Write1024) || work.is_read(),
             SystemKind::Etcd => !work.is_batch(),
@@ -89,6 +90,30 @@ impl SystemKind {
                  elects another"
             }
         }
+    }
+
+    /// Describes how the chat workloads differ from [`SystemKind::settings`], or returns `None` if the system runs none.
+    pub(crate) fn chat(self) -> Option<&'static str> {
+        Some(match self {
+            SystemKind::Quorate => {
+                "--auth on; 64 users, each with a session and a member of all rooms; a random idempotency key with each send; \
+                 connections spread over all nodes; readers follow the rooms' streams at all nodes, in place of the feeds; every \
+                 node indexes the texts"
+            }
+            SystemKind::Etcd => {
+                "connections spread over all members; a put under a key that the client chose is safe to repeat; no accounts, \
+                 readers or index"
+            }
+            SystemKind::Nats | SystemKind::NatsSync => {
+                "connections spread over all servers; a Nats-Msg-Id with each message, by which the stream drops repeats; no \
+                 accounts, readers or index"
+            }
+            SystemKind::Postgres => {
+                "all connections to the primary, because standbys take no writes; each signs in with the same password; 64 senders; \
+                 the primary key, which the client chose, refuses repeats; no readers or index of the texts"
+            }
+            SystemKind::QuorateNoSearch | SystemKind::Bare => return None,
+        })
     }
 
     /// Describes how the system is configured and how the generator uses it.

@@ -108,7 +108,7 @@ fn number(value: f64) -> String {
     }
 }
 
-/// Evaluates all targets, in the order of the workloads.
+/// Evaluates all targets: those of the headline, and then the others in the order of the workloads.
 pub(crate) fn targets(figures: &Figures) -> Vec<Target> {
     let find = |subject, work| figures.medians(subject, work);
     // Quorate's figure divided by another system's.
@@ -117,14 +117,32 @@ pub(crate) fn targets(figures: &Figures) -> Vec<Target> {
         Some(figure(&own) / figure(&other)).filter(|ratio| ratio.is_finite())
     };
     let rate = |work, other| ratio(work, other, work, |medians| medians.per_second);
-    let mut list = vec![Target::new(
+    let short_tail = |work: Workload| {
+        let found = find(SystemKind::Quorate, work).map(|medians| medians.p99_ms);
+        Target::new(
+            format!("{}: p99 in ms", work.title()),
+            Comparison::AtMost,
+            P99_MS_MAX,
+            found,
+        )
+    };
+    let faster = |work: Workload, other: SystemKind, bound| {
+        let what = format!("{}: rate, divided by {}'s", work.title(), other.title());
+        Target::new(what, Comparison::AtLeast, bound, rate(work, other))
+    };
+    let mut list = vec![
+        faster(Workload::Chat64, SystemKind::Etcd, 1.8),
+        faster(Workload::Chat64, SystemKind::Postgres, 1.2),
+        short_tail(Workload::ChatLong),
+    ];
+    list.push(Target::new(
         "writes, 1 client: p50, divided by etcd's".into(),
         Comparison::AtMost,
         0.7,
         ratio(Workload::Write1, SystemKind::Etcd, Workload::Write1, |medians| {
             medians.p50_ms
         }),
-    )];
+    ));
     let to_postgres = |what: &str, figure| {
         let found = ratio(Workload::Write1, SystemKind::Postgres, Workload::Write1, figure);
         let what = format!("writes, 1 client: {what}, divided by PostgreSQL's");
@@ -210,10 +228,10 @@ pub(crate) fn targets(figures: &Figures) -> Vec<Target> {
         list.push(Target::new(what, Comparison::AtLeast, bound, rates.reduce(f64::max)));
     }
     for work in [Workload::Sustained64, Workload::Sustained256] {
-        for (other, bound) in [(SystemKind::Etcd, 2.5), (SystemKind::Postgres, 1.5)] {
-            let what = format!("{}: rate, divided by {}'s", work.title(), other.title());
-            list.push(Target::new(what, Comparison::AtLeast, bound, rate(work, other)));
-        }
+        list.extend([
+            faster(work, SystemKind::Etcd, 2.5),
+            faster(work, SystemKind::Postgres, 1.5),
+        ]);
     }
     let work = Workload::Sustained64;
     list.push(Target::new(
@@ -222,12 +240,7 @@ pub(crate) fn targets(figures: &Figures) -> Vec<Target> {
         1.2,
         ratio(work, SystemKind::QuorateNoSearch, work, |medians| medians.servers_us),
     ));
-    list.push(Target::new(
-        format!("{}: p99 in ms", Workload::SustainedLong.title()),
-        Comparison::AtMost,
-        P99_MS_MAX,
-        find(SystemKind::Quorate, Workload::SustainedLong).map(|medians| medians.p99_ms),
-    ));
+    list.push(short_tail(Workload::SustainedLong));
     list
 }
 
@@ -250,7 +263,7 @@ mod tests {
             list.iter().all(|target| target.verdict == Verdict::NotMeasured),
             "{list:?}"
         );
-        assert_eq!(list.len(), 30);
+        assert_eq!(list.len(), 33);
     }
 
     #[test]

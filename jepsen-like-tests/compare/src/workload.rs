@@ -15,9 +15,11 @@ pub(crate) const PAGE: u32 = 50;
 pub(crate) const SOCKETS: usize = 64;
 /// The rate of [`Workload::WriteSteady`].
 pub(crate) const STEADY_PER_SECOND: f64 = 1000.0;
+/// The number of users in the chat workloads. Each of the 64 clients is another user.
+pub(crate) const CHAT_USERS: usize = 64;
 
 /// A workload. The variants are in running order. Batches leave the most background work, so only the sustained
-/// workloads follow them. Each of those gets a new cluster.
+/// workloads follow them. Those begin with the chat workloads, and each gets a new cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub(crate) enum Workload {
     /// One client writes, one message or value at a time
@@ -56,6 +58,12 @@ pub(crate) enum Workload {
     /// 16 batches of 100 messages are in flight over 8 WebSockets
     #[value(name = "batch-ws-16")]
     BatchWs16,
+    /// The headline: 64 users write for a minute, with sessions and idempotency keys, at all nodes, beside readers
+    #[value(name = "chat-64")]
+    Chat64,
+    /// Like chat-64, for ten minutes at a constant 70 % of its rate
+    #[value(name = "chat-long")]
+    ChatLong,
     /// 64 clients write for a minute
     #[value(name = "sustained-64")]
     Sustained64,
@@ -71,7 +79,7 @@ pub(crate) enum Workload {
 }
 
 impl Workload {
-    pub(crate) const ALL: [Workload; 16] = [
+    pub(crate) const ALL: [Workload; 18] = [
         Workload::Write1,
         Workload::WriteSteady,
         Workload::Write64,
@@ -84,6 +92,8 @@ impl Workload {
         Workload::Batch8,
         Workload::Batch16,
         Workload::BatchWs16,
+        Workload::Chat64,
+        Workload::ChatLong,
         Workload::Sustained64,
         Workload::Sustained256,
         Workload::SustainedRate,
@@ -111,6 +121,8 @@ impl Workload {
             Workload::Batch8 => "batches of 100, 8 clients",
             Workload::Batch16 => "batches of 100, 16 clients",
             Workload::BatchWs16 => "batches of 100, 16 in flight on WebSockets",
+            Workload::Chat64 => "chat, 64 users",
+            Workload::ChatLong => "chat ten times as long, at 70 %",
             Workload::Sustained64 => "sustained, 64 clients",
             Workload::Sustained256 => "sustained, 256 clients",
             Workload::SustainedRate => "sustained, highest rate with p99 below 50 ms",
@@ -127,8 +139,13 @@ impl Workload {
             | Workload::Write64
             | Workload::ReadOne
             | Workload::ReadPage
+            | Workload::Chat64
             | Workload::Sustained64 => 64,
-            Workload::Write256 | Workload::Sustained256 | Workload::SustainedRate | Workload::SustainedLong => 256,
+            Workload::Write256
+            | Workload::ChatLong
+            | Workload::Sustained256
+            | Workload::SustainedRate
+            | Workload::SustainedLong => 256,
             Workload::Write1024 => 1024,
             Workload::Lock200 => 200,
             Workload::Batch8 => 8,
@@ -139,14 +156,26 @@ impl Workload {
     /// `per_second` is for the workloads with a constant rate.
     pub(crate) fn load(self, per_second: f64) -> Load {
         match self {
-            Workload::WriteSteady | Workload::SustainedRate | Workload::SustainedLong => Load::Open {
-                per_second,
-                in_flight: self.clients(),
-            },
+            Workload::WriteSteady | Workload::ChatLong | Workload::SustainedRate | Workload::SustainedLong => {
+                Load::Open {
+                    per_second,
+                    in_flight: self.clients(),
+                }
+            }
             _ => Load::Closed {
                 clients: self.clients(),
             },
         }
+    }
+
+    /// Returns the nodes that get the requests: all in a chat workload, and otherwise the leader.
+    pub(crate) fn nodes<T>(self, all: &[T], leader: usize) -> &[T] {
+        if self.is_chat() { all } else { &all[leader..=leader] }
+    }
+
+    /// Returns the node of each connection, for a system that sends many requests over one connection.
+    pub(crate) fn connections<T>(self, all: &[T], leader: usize) -> impl Iterator<Item = &T> {
+        self.nodes(all, leader).iter().cycle().take(self.clients().min(SOCKETS))
     }
 
     /// Returns whether each request writes one message or value.
@@ -158,12 +187,36 @@ impl Workload {
     }
 
     pub(crate) fn is_sustained(self) -> bool {
-        self >= Workload::Sustained64
+        self >= Workload::Chat64
     }
 
-    /// Returns whether the workload's rate is a share of the system's top rate.
-    pub(crate) fn needs_top_rate(self) -> bool {
-        matches!(self, Workload::SustainedRate | Workload::SustainedLong)
+    /// Returns whether the workload uses a system as a chat in production does.
+    pub(crate) fn is_chat(self) -> bool {
+        matches!(self, Workload::Chat64 | Workload::ChatLong)
+    }
+
+    /// Returns whether the workload runs without being named by `--work`.
+    pub(crate) fn is_default(self) -> bool {
+        self.is_chat() || !self.is_sustained()
+    }
+
+    /// If the workload's rate is a share of a top rate, returns the workloads whose highest rate that is. The first one
+    /// must run before it.
+    pub(crate) fn top_rate_from(self) -> &'static [Workload] {
+        match self {
+            Workload::ChatLong => &[Workload::Chat64],
+            Workload::SustainedRate | Workload::SustainedLong => &[Workload::Sustained256, Workload::Sustained64],
+            _ => &[],
+        }
+    }
+
+    /// Returns how many times longer than `--sustain` a sustained workload runs.
+    pub(crate) fn times_as_long(self) -> u32 {
+        match self {
+            Workload::ChatLong => 10,
+            Workload::SustainedLong => 5,
+            _ => 1,
+        }
     }
 
     pub(crate) fn is_read(self) -> bool {
@@ -178,5 +231,19 @@ impl Workload {
 impl Serialize for Workload {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&self.name())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_chat_workloads_are_spread_over_all_nodes() {
+        let at =
+            |work: Workload| [0, 1, 2].map(|node| work.connections(&[0, 1, 2], 1).filter(|at| **at == node).count());
+        assert_eq!(at(Workload::Chat64), [22, 21, 21]);
+        assert_eq!(at(Workload::Sustained256), [0, 64, 0]);
+        assert_eq!(at(Workload::Write1), [0, 1, 0]);
     }
 }

@@ -92,7 +92,7 @@ fn quorate_and_the_bare_handler_are_compared() {
     };
     assert_eq!(
         verdicts("not_measured"),
-        23,
+        26,
         "those that need etcd, JetStream, PostgreSQL or a sustained run: {json}"
     );
     let markdown = std::fs::read_to_string(out.path().join("compare.md")).expect("it was written");
@@ -111,16 +111,18 @@ fn quorate_and_the_bare_handler_are_compared() {
 }
 
 #[test]
-fn a_run_at_a_share_of_the_top_rate_measures_that_rate_first() {
+fn the_long_chat_measures_the_headline_first() {
     let dir = dir();
     let output = run(
         dir.path(),
-        "--only quorate --rounds 1 --work sustained-long --sustain 1s",
+        "--only quorate --rounds 1 --work chat-long --sustain 500ms --warm-up 500ms --rooms 3 --readers 3 --sample 50",
     );
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(0), "{stderr}");
-    let (_, rest) = stderr.split_once("sustained, 256 clients").expect("it has run");
+    let (_, rest) = stderr.split_once("chat, 64 users").expect("it has run");
     assert!(rest.contains("at 70 %"), "{stderr}");
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    assert!(stdout.contains("fewer than 3 rounds"), "{stdout}");
 }
 
 #[test]

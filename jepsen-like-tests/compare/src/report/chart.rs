@@ -28,6 +28,8 @@ pub(super) fn svg(figures: &Figures) -> String {
     let cpu = "CPU µs of all servers for one write (less is better)";
     let gap = "ms without an acknowledged write (less is better)";
     let panels = [
+        medians(Workload::Chat64, rate, |of| of.per_second),
+        medians(Workload::Chat64, cpu, |of| of.servers_us),
         medians(Workload::Write1, "p50 in µs (less is better)", |of| of.p50_ms * 1e3),
         medians(Workload::WriteSteady, cpu, |of| of.servers_us),
         medians(longer(Workload::Sustained64, Workload::Write64), rate, |of| {

@@ -8,10 +8,12 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use quorate_bench::ReadBack;
+use quorate_bench::report::describe_errors;
 use serde::Serialize;
 
 use self::document::Document;
 use crate::figures::{Figures, Medians, Outages, Sample};
+use crate::flags::HEADLINE_ROUNDS;
 use crate::machine::Machine;
 use crate::system_kind::SystemKind;
 use crate::targets::{Target, targets};
@@ -22,12 +24,15 @@ pub(crate) struct Settings {
     /// The number of finished rounds.
     pub(crate) rounds: u64,
     pub(crate) duration_s: f64,
+    /// The number of finished rounds of the workloads `sustained-…`. Each figure also has its own number of rounds.
     pub(crate) sustained_rounds: u64,
     pub(crate) sustain_s: f64,
     pub(crate) warm_up_s: f64,
     pub(crate) rooms: u64,
     /// The number of rooms whose messages Quorate's feeds deliver.
     pub(crate) feed_rooms: u64,
+    /// The number of readers in Quorate's chat workloads.
+    pub(crate) readers: u64,
     pub(crate) threads: usize,
     pub(crate) sample: u64,
     pub(crate) value_bytes: usize,
@@ -45,6 +50,7 @@ pub(crate) struct Report<'a> {
     figures: Vec<Cell<'a>>,
     silent_leader: Vec<OutageRow<'a>>,
     targets: Vec<Target>,
+    failures: Vec<String>,
     #[serde(skip)]
     chart: String,
 }
@@ -64,6 +70,8 @@ struct SystemRow<'a> {
     version: &'a str,
     promise: &'static str,
     settings: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    chat: Option<&'static str>,
 }
 
 #[derive(Debug, Serialize)]
@@ -92,6 +100,7 @@ impl<'a> Report<'a> {
             version,
             promise: system.guarantee(),
             settings: system.settings(),
+            chat: system.chat(),
         });
         let cells = figures.cells().filter_map(|(work, system, rounds)| {
             let medians = figures.medians(system, work)?;
@@ -107,6 +116,9 @@ impl<'a> Report<'a> {
                 rounds,
             })
         });
+        let mut cells: Vec<_> = cells.collect();
+        // The headline comes first.
+        cells.sort_by_key(|cell| !cell.work.is_chat());
         let silent_leader = SystemKind::ALL.into_iter().filter_map(|system| {
             figures.outages(system).map(|outages| OutageRow {
                 system,
@@ -121,9 +133,10 @@ impl<'a> Report<'a> {
             commit,
             systems: systems.collect(),
             left_out,
-            figures: cells.collect(),
+            figures: cells,
             silent_leader: silent_leader.collect(),
             targets: targets(figures),
+            failures: figures.failures(),
             chart: chart::svg(figures),
             settings,
         }
@@ -151,16 +164,20 @@ impl<'a> Report<'a> {
 
     fn document(&self) -> Document {
         let mut document = Document::default();
+        for failure in &self.failures {
+            document.paragraph(format!("FAILED: {failure}."));
+        }
         document.paragraph(self.describe_setup());
         let header = [
             "system",
             "version",
             "when a write is answered, it is …",
             "set up and asked",
+            "in the chat workloads",
         ];
         let rows = self.systems.iter().map(|row| {
             let title = row.system.title();
-            [title, row.version, row.promise, row.settings]
+            [title, row.version, row.promise, row.settings, row.chat.unwrap_or("–")]
                 .map(str::to_owned)
                 .to_vec()
         });
@@ -171,6 +188,7 @@ impl<'a> Report<'a> {
         let header = [
             "work",
             "system",
+            "rounds",
             "a second (lowest–highest)",
             "p50 ms",
             "p99 ms",
@@ -183,6 +201,12 @@ impl<'a> Report<'a> {
         ];
         if !self.figures.is_empty() {
             document.table(&header, self.figures.iter().map(Cell::row).collect());
+        }
+        let is_unsure = |cell: &Cell| cell.work == Workload::Chat64 && (cell.rounds.len() as u64) < HEADLINE_ROUNDS;
+        if self.figures.iter().any(is_unsure) {
+            document.paragraph(format!(
+                "The headline has fewer than {HEADLINE_ROUNDS} rounds, which is too few to publish."
+            ));
         }
         if !self.silent_leader.is_empty() {
             let header = [
@@ -227,7 +251,8 @@ impl<'a> Report<'a> {
              {:.0} µs at p99; load average {} before and {} after. Servers and generator ({} thread{}) share the machine. {} \
              round{} of {} s after {} s of warm-up, medians; values of {} bytes, {} rooms; up to {} of what was acknowledged in each work and \
              round read back. CPU time counts until every node has caught up. Quorate's feeds deliver the messages of {} room{}. \
-             Sustained workloads run for {} s on a new cluster, in {} round{}.",
+             Chat and sustained workloads run for {} s on a new cluster. In the chat workloads, all systems get the same texts, and \
+             Quorate has {} reader{}.",
             machine.cores,
             machine.processor,
             machine.memory_mb,
@@ -249,43 +274,30 @@ impl<'a> Report<'a> {
             settings.feed_rooms,
             plural(settings.feed_rooms),
             settings.sustain_s,
-            settings.sustained_rounds,
-            plural(settings.sustained_rounds),
+            settings.readers,
+            plural(settings.readers),
         )
     }
 }
 
 impl Cell<'_> {
     fn row(&self) -> Vec<String> {
-        let Medians {
-            per_second,
-            per_second_lowest,
-            per_second_highest,
-            p50_ms,
-            p99_ms,
-            servers_us,
-            generator_us,
-            catch_up_ms,
-            errors,
-            read_back,
-            ..
-        } = &self.medians;
-        let errors: Vec<String> = errors.iter().map(|(code, count)| format!("{code} {count}")).collect();
+        let of = &self.medians;
+        let ranged = |median: f64, [lowest, highest]: [f64; 2], digits: usize| {
+            format!("{median:.digits$} ({lowest:.digits$}–{highest:.digits$})")
+        };
         vec![
             self.work.title().to_owned(),
             self.system.title().to_owned(),
-            format!("{per_second:.0} ({per_second_lowest:.0}–{per_second_highest:.0})"),
-            format!("{p50_ms:.2}"),
-            format!("{p99_ms:.2}"),
-            format!("{servers_us:.0}"),
-            format!("{generator_us:.0}"),
-            format!("{catch_up_ms:.0}"),
-            if errors.is_empty() {
-                "none".to_owned()
-            } else {
-                errors.join(", ")
-            },
-            describe_read_back(read_back),
+            of.rounds.to_string(),
+            ranged(of.per_second, [of.per_second_lowest, of.per_second_highest], 0),
+            ranged(of.p50_ms, of.p50_ms_range, 2),
+            ranged(of.p99_ms, of.p99_ms_range, 2),
+            ranged(of.servers_us, of.servers_us_range, 0),
+            format!("{:.0}", of.generator_us),
+            format!("{:.0}", of.catch_up_ms),
+            describe_errors(&of.errors),
+            describe_read_back(&of.read_back),
             self.quorate_ratio
                 .map_or_else(String::new, |ratio| format!("{ratio:.2}")),
         ]
@@ -343,6 +355,7 @@ mod tests {
         warm_up_s: 1.0,
         rooms: 10,
         feed_rooms: 1,
+        readers: 10,
         threads: 1,
         sample: 300,
         value_bytes: 256,
@@ -371,14 +384,13 @@ mod tests {
         let report = Report::new(&machine, load, commit, &versions, &left_out, SETTINGS, &figures);
 
         let markdown = report.document().markdown();
-        let row = "| writes, 64 clients | etcd | 4500 (4000–5000) | 12.00 | 40.00 | 100 | 10 | 7 | unavailable 3 | all 9 | 2.22 |";
+        let row = "| writes, 64 clients | etcd | 3 | 4500 (4000–5000) | 12.00 (12.00–12.00) | 40.00 (40.00–40.00) | 100 (100–100) | \
+                   10 | 7 | unavailable 3 | all 9 | 2.22 |";
         assert!(markdown.lines().any(|line| line == row), "{markdown}");
         let row = "| writes, 64 clients: rate, divided by etcd's | at least 2.20 (aim: 3.00) | 2.22 | reached |";
         assert!(markdown.lines().any(|line| line == row), "{markdown}");
-        assert!(
-            markdown.starts_with("Commit abc123; 2 cores (A Processor)"),
-            "{markdown}"
-        );
+        let start = "FAILED: etcd: writes, 64 clients: refused or failed: unavailable 3.\n\nCommit abc123; 2 cores (A Processor)";
+        assert!(markdown.starts_with(start), "{markdown}");
         assert!(
             markdown.contains("| etcd | 3.4.23 | synced (fdatasync) by 2 of 3 nodes"),
             "{markdown}"
@@ -409,7 +421,7 @@ mod tests {
         assert_eq!((&etcd["work"], &etcd["system"]), (&"write-64".into(), &"etcd".into()));
         assert_eq!(etcd["medians"]["per_second"], 4500.0);
         assert_eq!(etcd["rounds"].as_array().expect("a list").len(), 3);
-        assert_eq!(json["targets"].as_array().expect("a list").len(), 30);
+        assert_eq!(json["targets"].as_array().expect("a list").len(), 33);
         assert_eq!(json["silent_leader"][0]["median_ms"], 1200.0);
         assert_eq!(json["settings"]["value_bytes"], 256);
         assert_eq!(json["left_out"][0], left_out[0]);

@@ -42,7 +42,7 @@ impl Bare {
             deadline.wait_or_fail(error).await?;
         }
         let url = format!("http://{address}");
-        let stage = Fixture::made_before(&client(&[&url])?, answers.tag(), stage_spec(answers.rooms()));
+        let stage = Fixture::made_before(&client(&[&url], None)?, answers.tag(), stage_spec(answers.rooms()));
         Ok(Self {
             servers,
             url,
@@ -54,7 +54,7 @@ impl Bare {
 #[async_trait(?Send)]
 impl System for Bare {
     async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample> {
-        let http = http(&self.url, work.clients())?;
+        let http = http(std::slice::from_ref(&self.url), work.clients())?;
         // The handler has finished a write when it answers.
         let catch_up = async { Ok(()) };
         over_http(work, how, http, self.stage.clone(), &self.servers, catch_up).await

@@ -1,4 +1,4 @@
-//! Starts three etcd nodes with default settings, and drives the leader's key-value store over gRPC.
+//! Starts three etcd nodes with default settings, and drives their key-value store over gRPC.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use super::silent_leader::{REQUEST_TIMEOUT, pause_leader};
 use super::{Program, RunSettings, System};
 use crate::figures::{Outages, Sample};
 use crate::servers::{READY_WITHIN, Servers};
-use crate::workload::{PAGE, SOCKETS, VALUE_BYTES, Workload};
+use crate::workload::{PAGE, VALUE_BYTES, Workload};
 
 /// The number of values stored under each prefix for the read workloads. It matches Quorate's messages per room.
 const VALUES: u64 = super::quorate::MESSAGES;
@@ -31,7 +31,9 @@ pub(crate) struct Etcd {
     servers: Servers,
     /// One connection to each member.
     members: Vec<Channel>,
-    leader: Endpoint,
+    endpoints: Vec<Endpoint>,
+    /// An index into `endpoints`.
+    leader: usize,
     /// The number of workloads started so far. It gives each workload its own keys.
     works: u64,
 }
@@ -65,10 +67,11 @@ impl Etcd {
             endpoints.push(Endpoint::from_shared(client(id))?.connect_timeout(Duration::from_secs(1)));
         }
         let members: Vec<Channel> = endpoints.iter().map(Endpoint::connect_lazy).collect();
-        let leader = endpoints.swap_remove(wait_leader(&servers, &members).await?);
+        let leader = wait_leader(&servers, &members).await?;
         let this = Self {
             servers,
             members,
+            endpoints,
             leader,
             works: 0,
         };
@@ -77,9 +80,9 @@ impl Etcd {
         Ok(this)
     }
 
-    async fn connect(&self, clients: usize) -> Result<Vec<Channel>> {
+    async fn connect(&self, work: Workload) -> Result<Vec<Channel>> {
         // Open all connections at once. Handshakes are short, and the workload uses this many connections anyway.
-        let connections = (0..clients.min(SOCKETS)).map(|_| self.leader.connect());
+        let connections = work.connections(&self.endpoints, self.leader).map(Endpoint::connect);
         try_join_all(connections).await.context("failed to connect to etcd")
     }
 
@@ -107,7 +110,7 @@ impl Etcd {
     }
 
     async fn fill(&self, rooms: usize) -> Result<()> {
-        let channels = self.connect(SOCKETS).await?;
+        let channels = self.connect(Workload::Write64).await?;
         let texts = Texts::new(VALUE_BYTES);
         for room in 0..rooms {
             let (channels, texts) = (&channels, &texts);
@@ -127,7 +130,7 @@ impl Etcd {
 #[async_trait(?Send)]
 impl System for Etcd {
     async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample> {
-        let channels = self.connect(work.clients()).await?;
+        let channels = self.connect(work).await?;
         self.works += 1;
         let (servers, catch_up) = (&self.servers, self.catch_up());
         match work {

@@ -68,7 +68,7 @@ pub(super) async fn measure(
         None => running.await,
     };
     servers.check()?;
-    Ok(Sample::new(report, &cost))
+    Ok(Sample::new(report, &cost, live.errors_by_code()))
 }
 
 /// A target whose read-back waits until the CPU time has been read.
@@ -103,7 +103,7 @@ mod tests {
 
     use super::*;
 
-    /// A system whose writes can be read back only after it has caught up.
+    /// A system whose writes can be read back only after it has caught up. It refuses the first one.
     struct Lagging(Arc<AtomicBool>);
 
     impl Target for Lagging {
@@ -113,9 +113,12 @@ mod tests {
             &["write"]
         }
 
-        async fn perform(&self, _: Call) -> Result<Done<()>, Fault> {
+        async fn perform(&self, call: Call) -> Result<Done<()>, Fault> {
             tokio::task::yield_now().await;
-            Ok(Done::one(Some(())))
+            match call.number {
+                0 => Err(Fault::code("overloaded")),
+                _ => Ok(Done::one(Some(()))),
+            }
         }
 
         async fn read_back(&self, (): &()) -> Result<(), VerifyError> {
@@ -125,7 +128,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn work_after_the_load_is_counted_and_the_read_back_waits_for_it() {
+    async fn the_warm_up_and_work_after_the_load_are_counted_and_the_read_back_waits() {
         let dir = tempfile::tempdir().expect("a directory");
         let mut servers = Servers::new("test", dir.path()).expect("a directory in it");
         let (start, done) = (servers.path("start"), servers.path("done"));
@@ -144,16 +147,18 @@ mod tests {
             Ok(())
         };
         let how = RunSettings {
-            warm_up: Duration::ZERO,
+            warm_up: Duration::from_millis(10),
             duration: Duration::from_millis(200),
             per_second: 1.0,
             sample: 5,
             rooms: 1,
+            readers: 0,
             pauses: 1,
         };
         let target = Lagging(has_caught_up.clone());
         let sample = measure(target, Workload::Write1, &how, &servers, catch_up).await;
         let sample = sample.expect("it runs");
+        assert_eq!(sample.errors, [("overloaded".to_owned(), 1)].into());
         assert!(sample.servers_us > 0.0, "{sample:?}");
         assert!(sample.read_back.held > 0 && sample.read_back.is_good(), "{sample:?}");
     }

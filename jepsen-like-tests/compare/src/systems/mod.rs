@@ -21,7 +21,7 @@ pub(crate) use self::bare::Bare;
 pub(crate) use self::etcd::Etcd;
 pub(crate) use self::nats::{Nats, SyncMode};
 pub(crate) use self::postgres::Postgres;
-pub(crate) use self::quorate::{MESSAGES, Quorate, Search, beside_this_program};
+pub(crate) use self::quorate::{MESSAGES, Quorate, Setup, beside_this_program};
 use crate::figures::{Outages, Sample};
 use crate::servers::Servers;
 use crate::workload::Workload;
@@ -38,6 +38,8 @@ pub(crate) struct RunSettings {
     pub(crate) per_second: f64,
     pub(crate) sample: usize,
     pub(crate) rooms: usize,
+    /// The number of readers in Quorate's chat workloads.
+    pub(crate) readers: usize,
     pub(crate) pauses: u64,
 }
 

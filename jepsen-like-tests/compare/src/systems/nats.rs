@@ -5,6 +5,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
+use async_nats::HeaderMap;
+use async_nats::header::NATS_MESSAGE_ID;
 use async_nats::jetstream::context::{PublishError, PublishErrorKind};
 use async_nats::jetstream::stream::{Config, Info, StorageType};
 use async_nats::jetstream::{self, Context};
@@ -21,7 +23,7 @@ use super::silent_leader::{REQUEST_TIMEOUT, pause_leader};
 use super::{Program, RunSettings, System};
 use crate::figures::{Outages, Sample};
 use crate::servers::{READY_WITHIN, Servers};
-use crate::workload::{SOCKETS, VALUE_BYTES, Workload};
+use crate::workload::{VALUE_BYTES, Workload};
 
 const STREAM: &str = "compare";
 const REPLICAS: usize = 3;
@@ -102,8 +104,9 @@ impl System for Nats {
         if !work.is_single_write() {
             bail!("JetStream does not support {}", work.title());
         }
-        let addresses = std::iter::repeat_n(&self.addresses[self.leader], work.clients().min(SOCKETS));
-        let publishes = Publishes::connect(addresses, how.rooms).await?;
+        let addresses = work.connections(&self.addresses, self.leader);
+        let mut publishes = Publishes::connect(addresses, how.rooms).await?;
+        publishes.keyed = work.is_chat();
         let stream = publishes.streams[0].clone();
         let catch_up = async { wait_leader(&self.servers, &stream, CATCH_UP_WITHIN).await.map(drop) };
         measure(publishes, work, how, &self.servers, catch_up).await
@@ -124,6 +127,8 @@ struct Publishes {
     streams: Vec<Context>,
     subjects: Vec<String>,
     texts: Texts,
+    /// Whether each message has an id, by which the stream drops repeats. Ids are unique only within one workload.
+    keyed: bool,
 }
 
 impl Publishes {
@@ -135,6 +140,7 @@ impl Publishes {
             streams: clients.into_iter().map(jetstream::new).collect(),
             subjects: (0..rooms).map(|room| format!("{STREAM}.r{room}")).collect(),
             texts: Texts::new(VALUE_BYTES),
+            keyed: false,
         })
     }
 }
@@ -151,7 +157,16 @@ impl Target for Publishes {
         let stream = &self.streams[call.client % self.streams.len()];
         let subject = &self.subjects[(scatter(call.number) % self.subjects.len() as u64) as usize];
         let payload = Bytes::from(self.texts.text(call.number));
-        let sent = stream.publish(subject.clone(), payload).await;
+        let sent = if self.keyed {
+            let mut headers = HeaderMap::new();
+            headers.insert(
+                NATS_MESSAGE_ID,
+                format!("{:016x}{:016x}", scatter(call.number), call.number),
+            );
+            stream.publish_with_headers(subject.clone(), headers, payload).await
+        } else {
+            stream.publish(subject.clone(), payload).await
+        };
         let acknowledged = sent
             .map_err(|error| fault(&error))?
             .await

@@ -3,7 +3,7 @@
 
 use std::fmt::Write as _;
 use std::fs::{File, OpenOptions, Permissions};
-use std::io::{Read, Write as _};
+use std::io::Write as _;
 use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -24,8 +24,8 @@ use super::measure::{CATCH_UP_WITHIN, measure};
 use super::quorate::{MEMBERS, MESSAGES};
 use super::{Program, RunSettings, System};
 use crate::figures::Sample;
-use crate::servers::{READY_WITHIN, Servers, find};
-use crate::workload::{PAGE, SOCKETS, VALUE_BYTES, Workload};
+use crate::servers::{READY_WITHIN, Servers, find, secret};
+use crate::workload::{CHAT_USERS, PAGE, SOCKETS, VALUE_BYTES, Workload};
 
 /// One in this many responses is compared with the inserted rows, as for the other systems.
 const CHECKED: u64 = 16;
@@ -56,7 +56,8 @@ impl Postgres {
         // SIGQUIT is PostgreSQL's "immediate shutdown", which skips all clean-up.
         let mut servers = program.servers("postgres")?.with_stop_signal(Signal::SIGQUIT);
         let starter = Starter::new(&servers.path(""))?;
-        let password = password()?;
+        // A database owner can run programs, so the password must be hard to guess.
+        let password = secret()?;
         let names = [0, 1, 2].map(|id| format!("postgres-{id}"));
         let addresses = unused_addresses::<3>()?.map(|node| node.client);
         make_data(&mut servers, &starter, program.binary(), &password, &names).await?;
@@ -106,7 +107,7 @@ impl Postgres {
     }
 
     async fn fill(&self, rooms: usize) -> Result<()> {
-        let inserts = &self.inserts(rooms);
+        let inserts = &self.inserts(rooms, MEMBERS);
         for room in 0..rooms as u64 {
             let all = (0..MESSAGES).map(|index| async move {
                 let connection = index as usize % inserts.connections.len();
@@ -117,11 +118,11 @@ impl Postgres {
         Ok(())
     }
 
-    fn inserts(&self, rooms: usize) -> Inserts {
+    fn inserts(&self, rooms: usize, senders: usize) -> Inserts {
         Inserts {
             connections: self.connections.clone(),
             texts: Texts::new(VALUE_BYTES),
-            senders: (0..MEMBERS).map(|member| format!("{USER}-{member}")).collect(),
+            senders: (0..senders).map(|member| format!("{USER}-{member}")).collect(),
             rooms: rooms as u64,
             first: self.works * SEQS_OF_A_WORK,
         }
@@ -134,7 +135,15 @@ impl System for Postgres {
         self.works += 1;
         match work {
             _ if work.is_single_write() => {
-                measure(self.inserts(how.rooms), work, how, &self.servers, self.catch_up()).await
+                let senders = if work.is_chat() { CHAT_USERS } else { MEMBERS };
+                measure(
+                    self.inserts(how.rooms, senders),
+                    work,
+                    how,
+                    &self.servers,
+                    self.catch_up(),
+                )
+                .await
             }
             Workload::ReadOne | Workload::ReadPage => {
                 // Update the planner's statistics. PostgreSQL does that automatically too, but only once a minute.
@@ -352,13 +361,6 @@ impl Starter {
         words.extend(args.iter().map(|arg| (*arg).to_owned()));
         (words.remove(0).into(), words)
     }
-}
-
-/// Returns a random password. Other users of this machine can reach the port, and a database owner can run programs.
-fn password() -> Result<String> {
-    let mut bytes = [0; 16];
-    File::open("/dev/urandom")?.read_exact(&mut bytes)?;
-    Ok(hex::encode(bytes))
 }
 
 /// Creates a database in the directory `names[0]`, and copies it to the other two.

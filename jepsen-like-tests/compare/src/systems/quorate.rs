@@ -1,6 +1,9 @@
 //! Starts three `quorate` nodes, and drives them with the same code as `quorate bench`.
 
-use std::path::PathBuf;
+use std::fs::OpenOptions;
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,10 +24,10 @@ use super::quorate_feeds::Feeds;
 use super::silent_leader::pause_leader;
 use super::{Program, RunSettings, System};
 use crate::figures::{Outages, Sample};
-use crate::servers::{READY_WITHIN, Servers};
-use crate::workload::{BATCH, PAGE, SOCKETS, VALUE_BYTES, Workload};
+use crate::servers::{READY_WITHIN, Servers, secret};
+use crate::workload::{BATCH, CHAT_USERS, PAGE, SOCKETS, VALUE_BYTES, Workload};
 
-/// The number of users. They are members of every room, and send the messages.
+/// The number of users, except in the chat workloads. They are members of every room, and send the messages.
 pub(crate) const MEMBERS: usize = 8;
 /// The number of messages stored in each room for the read workloads.
 pub(crate) const MESSAGES: u64 = 100;
@@ -37,12 +40,14 @@ const LOCK_WAIT: Duration = Duration::from_secs(9);
 /// The prefix of the tag that distinguishes one run's rooms and users from another's.
 const PREFIX: &str = "compare";
 
-/// Whether the nodes index messages for search.
+/// How the nodes are set up. They index messages for search, unless the environment has `QUORATE_SEARCH=off`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Search {
-    /// They do, unless the environment has `QUORATE_SEARCH=off`.
-    Default,
-    Off,
+pub(crate) enum Setup {
+    /// Requests need a token, and each of [`CHAT_USERS`] users has a session. This is for the chat workloads.
+    Accounts,
+    /// Requests only name their user.
+    Open,
+    OpenWithoutSearch,
 }
 
 pub(crate) struct Quorate {
@@ -54,24 +59,38 @@ pub(crate) struct Quorate {
 }
 
 impl Quorate {
-    pub(crate) async fn start(program: &Program, rooms: usize, feed_rooms: usize, search: Search) -> Result<Self> {
+    pub(crate) async fn start(program: &Program, rooms: usize, feed_rooms: usize, setup: Setup) -> Result<Self> {
         let mut servers = program.servers("quorate")?;
         let nodes = unused_addresses::<3>()?;
         let members: Vec<_> = (1..)
             .zip(nodes)
             .map(|(id, node)| initial_member(id, node.peer, &node.url()))
             .collect();
+        let token_file = servers.path("root-token");
+        let token = (setup == Setup::Accounts)
+            .then(|| write_token(&token_file))
+            .transpose()?;
         for (id, node) in (1..).zip(nodes) {
             let name = format!("node-{id}");
-            let mut serve = Serve::new(id, &servers.path(&name), node).initial_cluster(&members);
-            if search == Search::Off {
-                serve = serve.flag("--search", "off");
-            }
+            let serve = Serve::new(id, &servers.path(&name), node).initial_cluster(&members);
+            let serve = match setup {
+                Setup::Accounts => serve
+                    .flag("--auth", "on")
+                    .flag("--root-token-file", token_file.display()),
+                Setup::Open => serve,
+                Setup::OpenWithoutSearch => serve.flag("--search", "off"),
+            };
             servers.start(&name, program.binary(), serve.into_args())?;
         }
         let urls = nodes.map(|node| node.url());
         let leader = wait_ready(&servers, &urls).await?;
-        let stage = Fixture::build(&client(&urls)?, stage_spec(rooms), |_| ()).await?;
+        let (root, mut wanted) = (client(&urls, token)?, stage_spec(rooms));
+        let stage = if setup == Setup::Accounts {
+            wanted.members = CHAT_USERS;
+            Fixture::build(&root, wanted, |_| ()).await?.with_sessions().await?
+        } else {
+            Fixture::build(&root, wanted, |_| ()).await?
+        };
         Feeds::create_reader(&stage, feed_rooms).await?;
         // The first workload must not pay for indexing the messages that were just stored.
         settle(&stage, &urls).await?;
@@ -91,12 +110,31 @@ impl Quorate {
     pub(crate) fn stage(&self) -> &Fixture {
         &self.stage
     }
+
+    /// Runs a chat workload, like `quorate bench send --sessions --keyed --subscribers N`.
+    async fn chat(&self, work: Workload, how: &RunSettings, http: Arc<Http>) -> Result<Sample> {
+        let sends = Sends::new(Transport::Http(http.clone()), self.stage.clone(), true);
+        let readers = sends.readers(http, how.readers).await?;
+        let mut errors_of_readers = None;
+        let catch_up = async {
+            errors_of_readers = Some(readers.finish().await);
+            settle(&self.stage, &self.urls).await
+        };
+        let mut sample = measure(sends, work, how, &self.servers, catch_up).await?;
+        sample
+            .errors
+            .extend(errors_of_readers.expect("the nodes have caught up"));
+        Ok(sample)
+    }
 }
 
 #[async_trait(?Send)]
 impl System for Quorate {
     async fn run_workload(&mut self, work: Workload, how: &RunSettings) -> Result<Sample> {
-        let http = http(self.leader(), work.clients())?;
+        let http = http(work.nodes(&self.urls, self.leader), work.clients())?;
+        if work.is_chat() {
+            return self.chat(work, how, http).await;
+        }
         let stage = self.stage.clone();
         let sockets = |count| Transport::Sockets(Arc::new(Sockets::new(&http, &stage, count)));
         let servers = &self.servers;
@@ -136,6 +174,14 @@ impl System for Quorate {
         settle(&self.stage, &self.urls).await?;
         Ok(outages)
     }
+}
+
+/// Writes a new root token to a file that only this user can read, and returns the token.
+fn write_token(file: &Path) -> Result<String> {
+    let token = secret()?;
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(file)?;
+    file.write_all(token.as_bytes())?;
+    Ok(token)
 }
 
 /// Waits until every node has applied and indexed all writes.
@@ -228,10 +274,10 @@ pub(super) async fn over_http(
     }
 }
 
-/// Returns an HTTP/1.1 transport that sends all requests to this node, with one connection per client.
-pub(super) fn http(node: &str, clients: usize) -> Result<Arc<Http>> {
+/// Returns an HTTP/1.1 transport that spreads the clients over these nodes, with one connection per client.
+pub(super) fn http(nodes: &[String], clients: usize) -> Result<Arc<Http>> {
     let wiring = HttpOptions {
-        nodes: vec![node.to_owned()],
+        nodes: nodes.to_vec(),
         token: None,
         user: None,
         protocol: Protocol::Http1,
@@ -241,8 +287,9 @@ pub(super) fn http(node: &str, clients: usize) -> Result<Arc<Http>> {
 }
 
 /// Returns a client for preparing a workload and reading its writes back.
-pub(super) fn client(urls: &[impl AsRef<str>]) -> Result<Client> {
+pub(super) fn client(urls: &[impl AsRef<str>], token: Option<String>) -> Result<Client> {
     let options = Options {
+        token,
         deadline: STAGE_DEADLINE,
         ..Options::default()
     };

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use quorate_bench::quorate::Fixture;
-use quorate_client::wire::{NewMessage, NewUser};
+use quorate_client::wire::{NewMessage, NewUser, OpenSession};
+use reqwest::header::{AUTHORIZATION, HeaderMap};
 use reqwest::{Response, StatusCode};
 use serde::Deserialize;
 use tokio::task::JoinSet;
@@ -37,11 +38,11 @@ impl<'a> Feeds<'a> {
 
     pub(super) async fn open(stage: &'a Fixture, urls: &[String]) -> Result<Self> {
         // `quorate_client::Client` would switch to other nodes, and would parse every event.
-        let http = reqwest::Client::builder().no_proxy().build()?;
+        let headers = credentials(stage).await?;
+        let http = reqwest::Client::builder().no_proxy().default_headers(headers).build()?;
         let mut nodes = JoinSet::new();
         for url in urls {
-            let request = http.get(format!("{url}/v1/stream"));
-            let feed = request.header("x-quorate-user", reader(stage)).send().await;
+            let feed = http.get(format!("{url}/v1/stream")).send().await;
             let feed = feed.and_then(Response::error_for_status);
             let feed = feed.with_context(|| format!("failed to open a feed at {url}"))?;
             let (http, url) = (http.clone(), url.clone());
@@ -73,6 +74,18 @@ impl<'a> Feeds<'a> {
 
 fn reader(stage: &Fixture) -> String {
     stage.name("reader")
+}
+
+/// Returns the header that identifies the reader. If the cluster requires accounts, it has the token of a new session.
+async fn credentials(stage: &Fixture) -> Result<HeaderMap> {
+    let (root, mut headers) = (stage.client(), HeaderMap::new());
+    if root.options().token.is_some() {
+        let session = root.open_session(&reader(stage), &OpenSession::default()).await?;
+        headers.insert(AUTHORIZATION, format!("Bearer {}", session.token).try_into()?);
+    } else {
+        headers.insert("x-quorate-user", reader(stage).try_into()?);
+    }
+    Ok(headers)
 }
 
 async fn read_until_marker(mut feed: Response) -> Result<()> {
