@@ -314,8 +314,6 @@ pub(crate) mod raft_names {
     pub use crate::consensus::reads::read_index;
     #[doc(inline)]
     pub use crate::consensus::state_machine::watchers;
-    #[doc(inline)]
-    pub use crate::peers::batching;
     pub mod compaction {
         pub use super::super::with_core::keep_log_bounded;
         pub use crate::consensus::compaction::{CompactionTrigger, LogBounds};

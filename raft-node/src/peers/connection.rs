@@ -12,10 +12,10 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::batching::Batching;
 use super::frame::{Frame, Purpose, Reply, Request, decode_frame, encode_frame};
 use super::handshake::{HANDSHAKE_TIMEOUT, HandshakeError, PeerInfo, Wire, handshake_outgoing};
 use super::pool::Pool;
+use crate::raft::batching::Batching;
 
 /// The maximum number of frames that wait for the socket. The queue fills when the peer or the network is too slow.
 /// Callers then wait for space, up to their own deadlines.

@@ -29,8 +29,6 @@ pub mod admin;
 pub mod append_stream;
 pub(crate) mod backups;
 #[doc(hidden)]
-pub mod batching;
-#[doc(hidden)]
 pub mod client_urls;
 pub mod confirmed;
 pub mod connection;

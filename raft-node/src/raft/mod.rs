@@ -1,5 +1,7 @@
 //! The types that openraft is configured with, and their stored form. The frames between nodes use them too.
+//! `batching` serves both the connections and consensus.
 
+pub mod batching;
 #[cfg(test)]
 pub(crate) mod fixtures;
 pub mod membership;

@@ -27,7 +27,7 @@ PROGRAM = ("main", "bin", "cli")
 # A released module keeps the names that have moved up, by re-exporting them.
 RELEASED_NAMES = re.compile(r"^(?:pub use crate::released::.*|use crate::released::with_core);$", re.MULTILINE)
 # The paths under which `released.rs` shows moved items. An import through one of them would hide its floor.
-OLD_RAFT_MODULES = ["batching", "compaction", "config", "log_store", "proposer", "read_index", "snapshots", "state_machine", "watchers"]
+OLD_RAFT_MODULES = ["compaction", "config", "log_store", "proposer", "read_index", "snapshots", "state_machine", "watchers"]
 OLD_PATHS = {("raft", name) for name in OLD_RAFT_MODULES}
 OLD_PATHS |= {("peers", "network"), ("peers", "snapshot")}
 # Everything else uses openraft through the handle of consensus.

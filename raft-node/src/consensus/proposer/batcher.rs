@@ -25,7 +25,7 @@ use crate::consensus::proposer::large_commands::LargePermit;
 use crate::consensus::proposer::pacing::Pacing;
 use crate::consensus::state_machine::{AppliedState, Raft};
 use crate::metrics::ProposalMetrics;
-use crate::peers::batching::Batching;
+use crate::raft::batching::Batching;
 use crate::raft::types::Payload;
 
 /// So many commands about fill an entry, and wait for no further ones.

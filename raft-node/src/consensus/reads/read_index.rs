@@ -17,7 +17,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 
 use crate::consensus::NOT_CONFIRMED;
-use crate::peers::batching::Batching;
+use crate::raft::batching::Batching;
 use crate::tasks::spawn_critical;
 
 /// The maximum number of reads that wait for the next round. Beyond it, reads are refused with 429. It exceeds the
