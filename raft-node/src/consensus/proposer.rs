@@ -175,6 +175,16 @@ impl Proposer {
         self
     }
 
+    pub(crate) fn set_follower_pause(&self, pause: Duration) {
+        self.flow.lock().follower_pause = pause;
+    }
+
+    /// Returns how long heavy commands pause after each full entry.
+    #[doc(hidden)]
+    pub fn write_pause(&self) -> Duration {
+        self.flow.write_pause()
+    }
+
     pub(crate) fn with_apply_times(self, times: ApplyTimes) -> Self {
         self.flow.lock().apply_times = times;
         self

@@ -7,6 +7,7 @@ pub(crate) mod cleanup;
 pub(crate) mod comparisons;
 pub mod expiry;
 mod file_space;
+pub(crate) mod follower_compactions;
 pub mod journal;
 mod low_disks;
 pub mod member_poll;

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use super::NodeCore;
 use super::subjects::Subjects;
 use crate::cluster_status::builds;
+use crate::leader::follower_compactions;
 use crate::leader::preference::fitness;
 use crate::peers::Pool;
 use crate::peers::admin::{AdminRefusal, AdminReply, AdminRequest};
@@ -86,6 +87,7 @@ async fn answer<S: StateStore>(node: &Subjects<S>, replica: &dyn Replica, peer: 
             Reply::Admin(Box::pin(consensus.as_leader(answer_admin(node, request, deadline(timeout_ms)))).await)
         }
         Request::Fitness { applied_min } => fitness(consensus, &node.readiness, applied_min),
+        Request::WritePause => follower_compactions::reply(consensus),
         Request::HasAccounts => Reply::HasAccounts(node.readiness.own_auth.has_accounts),
         Request::Build => builds::reply(),
         Request::Examine => Box::pin(node.status.examination_reply(replica)).await,

@@ -30,6 +30,7 @@ use crate::keys::Keys;
 use crate::leader::cleanup::Cleanup;
 use crate::leader::comparisons::Comparisons;
 use crate::leader::expiry::Expiry;
+use crate::leader::follower_compactions::FollowerCompactions;
 use crate::leader::journal::JournalBounds;
 use crate::leader::member_poll::PollMembers;
 use crate::leader::orphaned_waiters::drop_earlier_waiters;
@@ -138,6 +139,7 @@ impl<S: StateStore> Subjects<S> {
         self.lead("polling the members", PollMembers::new(self.reconfiguration.clone()));
         let preference = FollowPreference::new(self.reconfiguration.clone(), self.integrity.clone());
         self.lead("following the preferred leaders", preference);
+        self.lead("watching the followers' compactions", FollowerCompactions);
         self.lead("cleaning up expired items", Expiry::default());
         self.lead("keeping the journal bounded", JournalBounds::of(config));
         self.lead("enforcing retention", Sweeps::new(self.scheduled.clone()));

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::time::Duration;
 
 use bincode::de::{BorrowDecoder, Decoder};
 use bincode::enc::Encoder;
@@ -202,6 +203,9 @@ pub enum Request {
     Fitness {
         applied_min: u64,
     },
+    /// Asks how long heavy commands should pause for the peer's compactions. Used from cluster version 7 on.
+    #[doc(hidden)]
+    WritePause,
 }
 
 #[derive(Debug, Encode, Decode)]
@@ -277,6 +281,8 @@ pub enum Reply {
         /// The node to which it has recently handed over, and which should go on leading.
         successor: Option<u64>,
     },
+    #[doc(hidden)]
+    WritePause(Duration),
 }
 
 /// What a node regularly tells the other members about itself.

@@ -185,3 +185,17 @@ async fn a_node_is_not_ready_until_it_has_stored_the_id_of_its_new_cluster() {
     until("the node is ready", || readiness().ok()).await;
     cluster.stop().await;
 }
+
+/// One broken disk must not stop imports, so the pause that a follower can cause has a limit.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn heavy_commands_pause_while_the_compactions_of_a_follower_are_behind() {
+    let cluster = Cluster::start(3).await;
+    let leader = cluster.leader().await;
+    let (follower, leader) = (&cluster.nodes[(leader + 1) % 3].core, &cluster.nodes[leader].core);
+    for (asked_ms, granted_ms) in [(1024, 250), (0, 0)] {
+        follower.state.set_write_pause(Duration::from_millis(asked_ms));
+        let is_granted = || (leader.proposer.write_pause().as_millis() == granted_ms).then_some(());
+        until("the leader pauses as its follower needs", is_granted).await;
+    }
+    cluster.stop().await;
+}

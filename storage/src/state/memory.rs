@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::path::Path;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::time::Duration;
 
 use quorate_state_machine::engine::view::Visitor;
 use quorate_state_machine::{Change, Fatal, View};
@@ -68,6 +69,7 @@ struct Inner {
     durable: Image,
     /// The writes that are in `readable` but not yet in `durable`.
     unsynced: Vec<(Vec<Change>, Applied)>,
+    write_pause: Duration,
 }
 
 impl Inner {
@@ -102,6 +104,12 @@ impl MemoryState {
         self.read_lock().readable.fingerprint
     }
 
+    /// Simulates compactions that are behind. See [`StateStore::write_pause`].
+    #[doc(hidden)]
+    pub fn set_write_pause(&self, pause: Duration) {
+        self.write_lock().write_pause = pause;
+    }
+
     /// Returns the number of unsynced writes, which a crash may lose.
     pub fn unsynced(&self) -> usize {
         self.read_lock().unsynced.len()
@@ -116,7 +124,7 @@ impl MemoryState {
         let inner = Inner {
             readable: durable.clone(),
             durable,
-            unsynced: Vec::new(),
+            ..Inner::default()
         };
         MemoryState {
             inner: Arc::new(RwLock::new(inner)),
@@ -139,6 +147,10 @@ impl StateStore for MemoryState {
 
     fn applied(&self) -> Result<Applied, Fatal> {
         Ok(self.read_lock().readable.applied.clone())
+    }
+
+    fn write_pause(&self) -> Duration {
+        self.read_lock().write_pause
     }
 
     fn installed(&self) -> Option<LogId> {
@@ -182,7 +194,7 @@ impl StateStore for MemoryState {
         *self.write_lock() = Inner {
             readable: image.clone(),
             durable: image,
-            unsynced: Vec::new(),
+            ..Inner::default()
         };
         Ok(applied)
     }

@@ -33,6 +33,8 @@ pub(super) struct Flow<T> {
     pub(super) apply_times: ApplyTimes,
     pub(super) measured: Measured,
     pub(super) store_pause: Option<Weak<StorePause>>,
+    /// The longest pause that the store of another voter asks for.
+    pub(super) follower_pause: Duration,
     pub(super) last_commit: Option<Instant>,
     /// It is off in a simulation, which must not depend on its machine.
     pub(super) measures_cpu: bool,
@@ -95,6 +97,7 @@ impl<T> SharedFlow<T> {
             apply_times: ApplyTimes::default(),
             measured: Measured::default(),
             store_pause: None,
+            follower_pause: Duration::ZERO,
             last_commit: None,
             measures_cpu: false,
             mixed_rows: 0,
@@ -107,10 +110,16 @@ impl<T> SharedFlow<T> {
         self.0.lock().expect("nothing panics while it holds the lock")
     }
 
-    /// Asks the store how long to pause after the heavy entry that starts now.
-    pub(super) fn pause_after(&self, shares: &Shares, now: Instant) {
+    /// Returns the pause after a full heavy entry that the voters' stores ask for.
+    pub(super) fn write_pause(&self) -> Duration {
         let ask = self.lock().store_pause.as_ref().and_then(Weak::upgrade);
-        let pause = ask.map_or(Duration::ZERO, |ask| ask());
+        let own = ask.map_or(Duration::ZERO, |ask| ask());
+        own.max(self.lock().follower_pause)
+    }
+
+    /// Starts the pause after the heavy entry that starts now.
+    pub(super) fn pause_after(&self, shares: &Shares, now: Instant) {
+        let pause = self.write_pause();
         self.lock().heavy.pause(shares, pause, now);
     }
 

@@ -215,6 +215,10 @@ pub(crate) const WIDE_ROW_NUMBERS: u32 = 7;
 /// The version from which idempotency keys are hashed, expire by period, and have no limit for the cluster.
 pub(crate) const HASHED_KEYS: u32 = 7;
 
+/// The version from which the leader asks the voters whether their compactions are behind.
+#[doc(hidden)]
+pub const WRITE_PAUSES: u32 = 7;
+
 /// The version from which undo and erasures count only the wall-clock time that the leader has confirmed.
 pub(crate) const CONFIRMED_TIME: u32 = 7;
 
