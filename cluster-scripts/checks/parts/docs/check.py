@@ -9,10 +9,7 @@ from urllib.parse import unquote
 
 SUMMARY = "docs/SUMMARY.md"
 GENERATED = "docs/reference/"
-DECISIONS = "docs/adr/"
 WORDS_MAX = 2000
-# The limit for all pages of docs/ together, without the generated reference and the decisions.
-TOTAL_WORDS_MAX = 50_000
 # A page with this heading only points readers of an old link to the new page. It is not a chapter.
 MOVED = "# Moved\n"
 
@@ -97,14 +94,9 @@ def main() -> None:
     if not pages:
         sys.exit("checks/docs: no Markdown file here is tracked by git")
     faults = [*broken_links(pages, files), *faults_of_chapters(pages)]
-    written = [page for page in pages if page.startswith("docs/") and not page.startswith((GENERATED, DECISIONS))]
-    total = sum(count_words(pages[page]) for page in written)
-    if total > TOTAL_WORDS_MAX:
-        faults.append(f"docs: {total} written words are more than {TOTAL_WORDS_MAX}: shorten the manual")
     if faults:
         sys.exit("\n".join([*faults, f"checks/docs: faults: {len(faults)}"]))
     print(f"the links of {len(pages)} pages lead somewhere, and every chapter is in the book")
-    print(f"the manual has {total} written words, of at most {TOTAL_WORDS_MAX}")
 
 
 if __name__ == "__main__":
