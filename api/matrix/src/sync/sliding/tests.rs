@@ -5,7 +5,10 @@ use std::sync::Arc;
 
 use quorate_state_machine::engine::view::Visitor;
 use quorate_state_machine::feeds::journal;
-use quorate_state_machine::matrix::{CreateMatrixRoom, EnableMatrix, Event, Point, ReadMatrix, RoomIndex, SendEvent};
+use quorate_state_machine::matrix::push_rules::RuleEdit;
+use quorate_state_machine::matrix::{
+    CreateMatrixRoom, EditPushRule, EnableMatrix, Event, Hint, Point, ReadMatrix, RoomIndex, SendEvent,
+};
 use quorate_state_machine::{
     Caller, Command, Conditions, CreateUser, EntryMeta, Envelope, Memory, NewMessage, Overlay, Query, RaiseVersion,
     SendMessages, Seq, SpaceId, TypedQuery, VERSION_MAX, View, apply, query,
@@ -83,10 +86,37 @@ impl Store {
         let levels = json!({ "users": { "@ada:localhost": 100 } });
         self.apply(ada(), CreateMatrixRoom::new(&json!({ "room_version": "10" }), &levels));
     }
+
+    /// Returns a store with one room, of Ada and Bob.
+    fn with_shared_room() -> (Self, RoomId) {
+        let mut store = Self::new();
+        store.create_room();
+        let room = store.ask(ada(), ReadMatrix::new(true, |state| Ok(state.joined_rooms()?)))[0];
+        store.apply(ada(), about_bob(room, json!({ "membership": "invite" })));
+        store.apply(bob(), about_bob(room, json!({ "membership": "join" })));
+        (store, room)
+    }
+
+    fn revision(&self) -> Revision {
+        self.ask(ada(), ReadMatrix::new(false, |state| Ok(state.position.revision)))
+    }
+
+    fn send(&mut self, room: RoomId, text: &str) {
+        let content = json!({ "msgtype": "m.text", "body": text });
+        self.apply(ada(), SendEvent::new(room, "m.room.message", &content));
+    }
 }
 
 fn ada() -> Caller {
     Caller::User("ada".to_owned())
+}
+
+fn bob() -> Caller {
+    Caller::User("bob".to_owned())
+}
+
+fn about_bob(room: RoomId, content: serde_json::Value) -> SendEvent {
+    SendEvent::state(room, "m.room.member", "@bob:localhost", &content)
 }
 
 fn rows_of_first_screen(rooms: usize) -> usize {
@@ -143,19 +173,11 @@ fn the_first_screen_reads_the_same_rows_for_any_number_of_rooms() {
 
 #[test]
 fn a_count_reuses_the_timeline_and_the_last_decision_only_while_they_hold() {
-    let (mut store, cache, bob) = (Store::new(), CountCache::default(), Caller::User("bob".to_owned()));
-    store.create_room();
-    let room = store.ask(ada(), ReadMatrix::new(true, |state| Ok(state.joined_rooms()?)))[0];
-    let member = |content: serde_json::Value| SendEvent::state(room, "m.room.member", "@bob:localhost", &content);
-    store.apply(ada(), member(json!({ "membership": "invite" })));
-    store.apply(bob.clone(), member(json!({ "membership": "join" })));
+    let ((mut store, room), cache) = (Store::with_shared_room(), CountCache::default());
     // Returns Bob's counts after these messages, and the rows that the sync has read.
     let sync_after = |store: &mut Store, texts: &[&str]| {
-        let since = store.ask(ada(), ReadMatrix::new(false, |state| Ok(state.position.revision)));
-        for text in texts {
-            let content = json!({ "msgtype": "m.text", "body": text });
-            store.apply(ada(), SendEvent::new(room, "m.room.message", &content));
-        }
+        let since = store.revision();
+        texts.iter().for_each(|text| store.send(room, text));
         let question = ReadMatrix::new(false, |state| {
             let (view, is_wanted) = (state.room(room)?, |event: &Event| !event.content.contains("filtered"));
             view.latest_events(Point::after(since)..Point::END, 10, &is_wanted)?;
@@ -163,7 +185,7 @@ fn a_count_reuses_the_timeline_and_the_last_decision_only_while_they_hold() {
             Ok((count.notifications, count.highlights))
         });
         store.rows_read.set(0);
-        (store.ask(bob.clone(), question), store.rows_read.get())
+        (store.ask(bob(), question), store.rows_read.get())
     };
     sync_after(&mut store, &["tea"; 8]);
     let [by_rules, as_usual, read_again] = ["tea", "tea", "filtered"].map(|text| sync_after(&mut store, &[text]).1);
@@ -175,10 +197,98 @@ fn a_count_reuses_the_timeline_and_the_last_decision_only_while_they_hold() {
     assert_eq!(sync_after(&mut store, &["tea, bob?", "filtered"]).0, (15, 1));
     assert_eq!(sync_after(&mut store, &["tea"]).0, (16, 1));
     store.apply(
-        bob.clone(),
-        member(json!({ "membership": "join", "displayname": "Tea" })),
+        bob(),
+        about_bob(room, json!({ "membership": "join", "displayname": "Tea" })),
     );
     assert_eq!(sync_after(&mut store, &["tea"]).0, (17, 2));
+
+    // A new rule counts for the message after it, and not for the one before it.
+    store.send(room, "coffee");
+    let off = RuleEdit::Patch(r#"{"enabled":false}"#.to_owned());
+    store.apply(
+        bob(),
+        EditPushRule::new(
+            "override".to_owned(),
+            ".m.rule.contains_display_name".to_owned(),
+            off.clone(),
+        ),
+    );
+    for id in [".m.rule.room_one_to_one", ".m.rule.message"] {
+        store.apply(
+            bob(),
+            EditPushRule::new("underride".to_owned(), id.to_owned(), off.clone()),
+        );
+    }
+    assert_eq!(sync_after(&mut store, &["tea"]).0, (18, 2));
+    assert_eq!(sync_after(&mut store, &["coffee"]).0, (18, 2));
+}
+
+#[test]
+fn a_hint_that_is_behind_the_state_learns_of_private_changes() {
+    let (mut store, room) = Store::with_shared_room();
+    let since = store.revision();
+    let mut hint = Hint::new(BTreeSet::new(), since);
+    hint.may_have_private = false;
+    let may_have_private = |store: &Store, caller| {
+        let changes = ReadMatrix::new(false, |state| Ok(state.changes(since, Some(&hint))?));
+        store.ask(caller, changes).may_have_private
+    };
+    store.send(room, "tea");
+    assert_eq!(
+        [ada(), bob()].map(|user| may_have_private(&store, user)),
+        [false, false]
+    );
+    store.apply(
+        bob(),
+        PutAccountData::tag(room, "m.favourite".to_owned(), Some("{}".to_owned())),
+    );
+    assert_eq!([ada(), bob()].map(|user| may_have_private(&store, user)), [false, true]);
+}
+
+/// The last messages are read by their keys, and a longer range by a scan.
+#[test]
+fn a_page_has_the_same_messages_at_any_distance_from_the_end() {
+    let (mut store, room) = Store::with_shared_room();
+    let start = Point::after(store.revision());
+    (0..20).for_each(|number| store.send(room, &number.to_string()));
+    let question = ReadMatrix::new(true, |state| {
+        let view = state.room(room)?;
+        let all = view.events(start..Point::END, false, 50, &|_| true)?.events;
+        assert_eq!(all.len(), 20);
+        for (first, end) in (0..20).flat_map(|first| (first..=20).map(move |end| (first, end))) {
+            let range = all[first].id.point..all.get(end).map_or(Point::END, |event| event.id.point);
+            let mut expected = all[first..end].to_vec();
+            for backwards in [false, true] {
+                let page = view.events(range.clone(), backwards, 3, &|_| true)?;
+                assert_eq!(page.events, expected[..expected.len().min(3)], "{first}..{end}");
+                assert_eq!(page.next.is_some(), expected.len() > 3, "{first}..{end}");
+                expected.reverse();
+            }
+        }
+        Ok(())
+    });
+    store.ask(bob(), question);
+}
+
+#[test]
+fn an_event_has_its_references_whether_the_timeline_shows_them_or_not() {
+    let (mut store, room) = Store::with_shared_room();
+    let new = Point::after(store.revision())..Point::END;
+    store.send(room, "tea?");
+    let last = |state: &Snapshot<'_>| Ok(state.room(room)?.events(new.clone(), true, 1, &|_| true)?.events);
+    let poll = store.ask(ada(), ReadMatrix::new(false, last)).remove(0);
+    let relation = json!({ "rel_type": "m.reference", "event_id": poll.id.to_string() });
+    let content = json!({ "msgtype": "m.text", "body": "yes", "m.relates_to": relation });
+    store.apply(bob(), SendEvent::new(room, "m.room.message", &content));
+    store.send(room, "good");
+    for (limit, hidden) in [(10, "nothing"), (10, "yes"), (1, "nothing")] {
+        let question = ReadMatrix::new(false, |state| {
+            let view = state.room(room)?;
+            view.latest_events(new.clone(), limit, &|event| !event.content.contains(hidden))?;
+            Ok(view.references(&poll)?)
+        });
+        assert_eq!(store.ask(ada(), question).len(), 1, "{limit} {hidden}");
+    }
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use quorate_state_machine::accounts::cleanup::HasSteps;
 use quorate_state_machine::engine::keys::Key;
-use quorate_state_machine::matrix::{ReadMatrix, Snapshot};
+use quorate_state_machine::matrix::{Hint, ReadMatrix, Snapshot};
 use quorate_state_machine::{
     Caller, EntryMeta, Envelope, EventBody, ListMembers, Member, Revision, SpaceId, disk_erasure,
 };
@@ -143,6 +143,16 @@ fn a_new_profile_and_a_new_device_reach_the_last_room() {
     ] {
         let rev = apply_small(&mut world, &envelope(line));
         assert_eq!(changed(&world, Revision(rev.0 - 1)), ["@ada:x"]);
+        // The journal names no room of Ben yet. It must still keep a hint from ruling the change out.
+        let by_journal = |state: &Snapshot<'_>| {
+            let since = Revision(rev.0 - 1);
+            let mut hint = Hint::new(Default::default(), since);
+            hint.may_have_spreading = false;
+            let changes = state.changes(since, Some(&hint))?;
+            Ok((changes.rooms.len(), state.device_lists_of(since, &changes)?.changed))
+        };
+        let asked = world.query(Caller::User("ben".to_owned()), ReadMatrix::new(true, by_journal));
+        assert_eq!(asked.answer.unwrap(), (0, vec!["@ada:x".to_owned()]));
         finish_in_small_steps(&mut world);
         assert_eq!(changed(&world, rev), ["@ada:x"]);
         assert_eq!(count(&world, |key| matches!(key, Key::KeyChange(_))), 1);
