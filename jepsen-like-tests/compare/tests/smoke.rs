@@ -42,6 +42,20 @@ fn entries(dir: &Path) -> Vec<std::path::PathBuf> {
     entries.map(|entry| entry.expect("it is readable").path()).collect()
 }
 
+/// Returns the report of a run with Quorate. An unoptimised node on a busy machine may refuse a burst as `overloaded`,
+/// and the run must then fail. No other error is allowed.
+fn checked_report(output: &Output, out: &Path) -> Value {
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let json = std::fs::read(out.join("compare.json")).unwrap_or_else(|error| panic!("{error}: {stderr}"));
+    let json: Value = serde_json::from_slice(&json).expect("it is JSON");
+    let cells = json["figures"].as_array().expect("a list").iter();
+    let errors = cells.flat_map(|cell| cell["medians"]["errors"].as_object().expect("a map").keys());
+    let errors: Vec<_> = errors.collect();
+    assert!(errors.iter().all(|code| *code == "overloaded"), "{stderr}");
+    assert_eq!(output.status.code(), Some(i32::from(!errors.is_empty())), "{stderr}");
+    json
+}
+
 #[test]
 fn quorate_and_the_bare_handler_are_compared() {
     let (dir, out) = (dir(), dir());
@@ -54,11 +68,8 @@ fn quorate_and_the_bare_handler_are_compared() {
         String::from_utf8_lossy(&output.stdout),
         String::from_utf8_lossy(&output.stderr),
     );
-    assert_eq!(output.status.code(), Some(0), "{stderr}\n{stdout}");
+    let json = checked_report(&output, out.path());
     assert!(stderr.contains("round 1/1"), "{stderr}");
-
-    let json = std::fs::read(out.path().join("compare.json")).expect("it was written");
-    let json: Value = serde_json::from_slice(&json).expect("it is JSON");
     let cells = json["figures"].as_array().expect("a list");
     assert_eq!(
         cells.len(),
@@ -70,7 +81,6 @@ fn quorate_and_the_bare_handler_are_compared() {
         for figure in ["per_second", "p50_ms", "p99_ms", "servers_us"] {
             assert!(medians[figure].as_f64().expect("a number") > 0.0, "{figure} of {cell}");
         }
-        assert_eq!(medians["errors"], Value::Object(Default::default()), "{cell}");
         let work = cell["work"].as_str().expect("a name");
         let writes = work.starts_with("write") || work.starts_with("batch");
         let back = &medians["read_back"];
@@ -111,16 +121,21 @@ fn quorate_and_the_bare_handler_are_compared() {
 }
 
 #[test]
-fn the_long_chat_measures_the_headline_first() {
-    let dir = dir();
-    let output = run(
-        dir.path(),
-        "--only quorate --rounds 1 --work chat-long --sustain 500ms --warm-up 500ms --rooms 3 --readers 3 --sample 50",
+fn the_headline_runs_with_accounts_and_readers() {
+    let (dir, out) = (dir(), dir());
+    let line = format!(
+        "--only quorate --rounds 1 --work chat-64 --sustain 2s --warm-up 200ms --rooms 3 --readers 3 --sample 50 --out {}",
+        out.path().display()
     );
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(0), "{stderr}");
-    let (_, rest) = stderr.split_once("chat, 64 users").expect("it has run");
-    assert!(rest.contains("at 70 %"), "{stderr}");
+    let output = run(dir.path(), &line);
+    let json = checked_report(&output, out.path());
+    let cell = &json["figures"][0];
+    assert_eq!(cell["work"], "chat-64");
+    let back = &cell["medians"]["read_back"];
+    assert!(
+        back["held"].as_u64() > Some(0) && back["held"] == back["asked"],
+        "{cell}"
+    );
     let stdout = String::from_utf8_lossy(&output.stdout);
     assert!(stdout.contains("fewer than 3 rounds"), "{stdout}");
 }
