@@ -17,6 +17,10 @@ use crate::names;
 use crate::planted::{Bug, is_planted};
 use crate::policy::enforce::has_strict_deletion;
 
+/// So many of a room's newest messages are looked up one by one. They are still in memory, while a scan would first
+/// seek in each of the store's recent tables.
+const LOOKUPS_MAX: u64 = 32;
+
 /// Reads the next items of a room's stream: up to `limit` items after `after`, in order. Each message is one item.
 /// Access is checked again on every call.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -310,7 +314,17 @@ pub(crate) fn message_items<V: View + ?Sized>(
     start: Seq,
     limit: usize,
 ) -> Result<Vec<Item>, Fatal> {
-    let messages = messages(content, room, name, start, limit)?;
+    let newest = start.0..tail.last_seq.0 + 1;
+    let messages = if newest.end.saturating_sub(newest.start) <= LOOKUPS_MAX {
+        let readable = newest.map(Seq).filter(|seq| content.history.has_message(*seq));
+        let look_up = |seq| {
+            let row = content.require(at::Message { room, seq })?;
+            Ok((row.head, row.entity(name.to_owned(), seq)))
+        };
+        readable.take(limit).map(look_up).collect::<Result<_, Fatal>>()?
+    } else {
+        messages(content, room, name, start, limit)?
+    };
     let Some((first, message)) = messages.first() else {
         return Ok(Vec::new());
     };
