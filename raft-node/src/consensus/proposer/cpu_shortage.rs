@@ -14,7 +14,7 @@ const READ_EVERY: Duration = Duration::from_millis(250);
 const IDLE_CORES_ENOUGH: f64 = 1.5;
 const IDLE_SHARE_ENOUGH: f64 = 0.75;
 /// The shortage is assumed to be this until it is known, and where a sandbox hides it.
-const UNKNOWN: f64 = 0.25;
+const UNKNOWN: f64 = 1.0 / 6.0;
 
 /// A number from 0, if cores are idle, to 1, if hardly any CPU time is left.
 pub(super) struct CpuShortage {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The longest time from one entry to the next while commands wait. Tokio's timer may add a millisecond.
-const INTERVAL_MAX: Duration = Duration::from_millis(8);
+const INTERVAL_MAX: Duration = Duration::from_millis(12);
 /// The interval is at most this for each expected command, which is about the CPU time of an entry. So a few callers
 /// who depend on each other, as at a lock, lose little when one of them stays away.
 const INTERVAL_PER_COMMAND: Duration = Duration::from_millis(1);
