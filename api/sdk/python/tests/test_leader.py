@@ -111,3 +111,50 @@ def test_a_client_stays_with_its_only_url_or_a_balancer(run, hosts):
         assert mocks.probes == []
 
     run(scenario, hosts)
+
+
+@pytest.mark.parametrize("has_changed", [False, True])
+def test_the_first_write_to_a_leader_leaves_it_once_it_is_silent_and_replaced(run, has_changed):
+    async def scenario(mocks):
+        await mocks.hosts_of("POST")
+        if has_changed:
+            mocks.leader = "2"
+            await mocks.hosts_of("GET")
+        silent, mocks.leader = ("b", "3") if has_changed else ("c", "2")
+        mocks.silent = {silent}
+        # An attempt without a watch takes 5 s.
+        async with asyncio.timeout(3):
+            assert await mocks.hosts_of("POST") == [silent, "a"]
+
+    run(scenario)
+
+
+@pytest.mark.parametrize(
+    ("route", "host"),
+    [
+        ("POST /v1/cluster/skip", "a"),
+        ("POST /v1/cluster/snapshot", "a"),
+        ("POST /v1/cluster/nodes/2/refill", "a"),
+        ("POST /v1/files/f/link", "a"),
+        ("POST /v1/invite-links/preview", "a"),
+        ("POST /v1/mail/test", "a"),
+        ("POST /v1/me/confirmation/begin", "a"),
+        ("POST /v1/me/passkeys/begin", "a"),
+        ("POST /v1/me/totp/begin", "a"),
+        ("PUT /v1/presence", "a"),
+        ("POST /v1/push/apps/app/test", "a"),
+        ("POST /v1/rooms/r/messages/1/append", "a"),
+        ("POST /v1/rooms/r/signals", "a"),
+        ("PUT /v1/rooms/r/typing", "a"),
+        ("POST /v1/sessions/passkey/begin", "a"),
+        ("HEAD /v1/files/f", "a"),
+        ("POST /v1/rooms/r/messages/1/stop", "c"),
+        ("PUT /v1/records/r/typing", "c"),
+    ],
+)
+def test_only_requests_that_write_to_the_log_go_to_the_leader(run, route, host):
+    async def scenario(mocks):
+        await mocks.hosts_of("POST")
+        assert await mocks.hosts_of(*route.split()) == [host]
+
+    run(scenario)

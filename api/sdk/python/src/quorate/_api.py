@@ -28,6 +28,28 @@ NEVER_REPEATED = (
     "POST /v1/rooms/{room}/incoming",
     "POST /v1/users/{user}/keys",
 )
+# These requests gain nothing at the leader, so they stay with the node for reads.
+AT_READ_NODE = (
+    # Nodes never redirect these to the leader. A snapshot is taken by the node that receives the request.
+    "POST /v1/cluster/nodes/{id}/refill",
+    "POST /v1/cluster/skip",
+    "POST /v1/cluster/snapshot",
+    # A link names the node for reads, so its request must notice if that node is dead.
+    "POST /v1/files/{file}/link",
+    # Appended text stays at the node that receives it, so a change of leader must not move the appends.
+    "POST /v1/rooms/{room}/messages/{seq}/append",
+    # These write no log entry.
+    "POST /v1/invite-links/preview",
+    "POST /v1/mail/test",
+    "POST /v1/me/confirmation/begin",
+    "POST /v1/me/passkeys/begin",
+    "POST /v1/me/totp/begin",
+    "PUT /v1/presence",
+    "POST /v1/push/apps/{app}/test",
+    "POST /v1/rooms/{room}/signals",
+    "PUT /v1/rooms/{room}/typing",
+    "POST /v1/sessions/passkey/begin",
+)
 
 
 def _pattern(routes: Iterable[str]) -> re.Pattern[str]:
@@ -35,6 +57,7 @@ def _pattern(routes: Iterable[str]) -> re.Pattern[str]:
 
 
 _without_key, _without_lock, _never_repeated = map(_pattern, (WITHOUT_KEY, WITHOUT_LOCK, NEVER_REPEATED))
+_at_read_node = _pattern(AT_READ_NODE)
 
 
 def present(**fields: Any) -> dict[str, Any]:
@@ -115,6 +138,7 @@ class Api:
         request = Request(method, with_query(path, query), self.deadline_s, self.attempt_s, kind=self.kind)
         request.wait_s = float(fields.get("wait_ms", query.get("wait_ms")) or 0) / 1000
         request.repeatable = not _never_repeated.fullmatch(route)
+        request.is_log_write = method not in ("GET", "HEAD", "OPTIONS") and not _at_read_node.fullmatch(route)
         if body is not None:
             request.body = _utf8(json.dumps(body, ensure_ascii=False, allow_nan=False, separators=(",", ":")))
             request.headers["content-type"] = "application/json"

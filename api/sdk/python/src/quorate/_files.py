@@ -88,10 +88,7 @@ class AsyncFiles:
 
     async def link(self, id: str) -> str:
         """Returns a URL of the file that works without a token for 15 minutes."""
-        request = self._api.build("POST", f"/v1/files/{segment(id)}/link")
-        # The link names the node that answers, and downloads should not gather at the leader.
-        request.is_read = True
-        response, node = await self._api.send(request)
+        response, node = await self._api.send(self._api.build("POST", f"/v1/files/{segment(id)}/link"))
         return f"{node.url}{response.json()['url']}"
 
     async def delete(self, id: str) -> None:

@@ -28,7 +28,7 @@ class Node:
     failures: int = 0
     not_before: float = 0
     leader_id: str | None = None
-    """The node's id, if its last response said that it leads."""
+    """The node's id, if its last response said that it leads, or if it was since chosen while it was the leader."""
     id: str | None = None
     """The id of the node that last answered at this URL. A failure clears it, so that writes avoid the URL."""
     is_balancer: bool = False
@@ -85,6 +85,11 @@ class Nodes:
         if prefers_leader and (leader := self.leader) and leader.not_before <= now:
             return leader
         return min(self.all, key=lambda node: (max(node.not_before, now), node.failures, node is not self.preferred))
+
+    def record_attempt(self, node: Node) -> None:
+        """Lets an attempt watch for a silent leader, even if only another node has said that this one leads."""
+        if node is self.leader:
+            node.leader_id = node.id
 
     def record_roles(self, node: Node, headers: Mapping[str, str]) -> None:
         """Records which node has answered at this URL, and which leader it names."""

@@ -51,8 +51,8 @@ class Request:
     streams_response: bool = False
     """If true, the time limits end with the response's headers, and the caller closes the response."""
     kind: RequestKind = "call"
-    is_read: bool = False
-    """If true, the request changes nothing, whatever its method."""
+    is_log_write: bool = False
+    """If true, the request writes to the log, so a follower would forward it to the leader."""
 
     @property
     def may_abandon(self) -> bool:
@@ -62,7 +62,7 @@ class Request:
     @property
     def prefers_leader(self) -> bool:
         """A write costs less at the leader. One that cannot be given up avoids the risk that the leader has died."""
-        return self.method != "GET" and not self.is_read and self.may_abandon
+        return self.is_log_write and self.may_abandon
 
 
 class Transport:
@@ -89,6 +89,7 @@ class Transport:
             if node.not_before > monotonic():
                 await asyncio.sleep(node.not_before - monotonic())
                 continue
+            self.nodes.record_attempt(node)
             failures, as_leader = node.failures, request.prefers_leader and node is self.nodes.leader
             if not await node.in_flight.enter(kind, deadline - monotonic()):
                 break
