@@ -1285,6 +1285,12 @@ var Nodes = class {
   except(node) {
     return this.#nodes.filter((other) => other !== node);
   }
+  /** Lets an attempt watch for a silent leader, even if only another node has said that this one leads. */
+  recordAttempt(node) {
+    if (node === this.leader) {
+      node.leaderId = node.id;
+    }
+  }
   /** Records which node has responded at this URL, and which leader it names. */
   recordRoles(node, headers) {
     const [id, leaderId] = [headers.get("x-quorate-node"), headers.get("x-quorate-leader")];
@@ -6606,7 +6612,7 @@ var Transport = class {
     }
   }
   async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, read2) {
-    const prefersLeader = request.method !== "GET" && !request.isRead && mayAbandon(request);
+    const prefersLeader = request.isLogWrite === true && mayAbandon(request);
     let deadline = performance.now() + deadlineMs;
     let transfers = 0;
     let uncertain = false;
@@ -6635,6 +6641,7 @@ var Transport = class {
         pauseMs = 0;
         continue;
       }
+      this.#nodes.recordAttempt(node);
       const responseMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
       const budgetMs = Math.min(responseMs + pollMs, leftMs);
       const nodeMs = nodeTimeMs(responseMs);
@@ -6852,6 +6859,27 @@ var NEVER_REPEATED = [
   "/v1/rooms/{room}/incoming",
   "/v1/users/{user}/keys"
 ];
+var AT_READ_NODE = [
+  // Nodes never redirect these to the leader. A snapshot is taken by the node that receives the request.
+  "POST /v1/cluster/nodes/{id}/refill",
+  "POST /v1/cluster/skip",
+  "POST /v1/cluster/snapshot",
+  // A link names the node for reads, so its request must notice if that node is dead.
+  "POST /v1/files/{file}/link",
+  // Appended text stays at the node that receives it, so a change of leader must not move the appends.
+  "POST /v1/rooms/{room}/messages/{seq}/append",
+  // These write no log entry.
+  "POST /v1/invite-links/preview",
+  "POST /v1/mail/test",
+  "POST /v1/me/confirmation/begin",
+  "POST /v1/me/passkeys/begin",
+  "POST /v1/me/totp/begin",
+  "PUT /v1/presence",
+  "POST /v1/push/apps/{app}/test",
+  "POST /v1/rooms/{room}/signals",
+  "PUT /v1/rooms/{room}/typing",
+  "POST /v1/sessions/passkey/begin"
+];
 var Quorate = class extends Store {
   admin = new Admin(this);
   files = new Files(this);
@@ -6975,7 +7003,7 @@ var Quorate = class extends Store {
       (token, until) => this.#transport.open(withToken(request, token, until), this.#timeouts, signal, canResume)
     );
   }
-  /** @internal Registers a connection to `node`, which is closed if that node leads and is replaced. */
+  /** @internal Registers a connection to `readNode`, which is closed if that node leads and is replaced. */
   trackStream(close) {
     return this.#transport.track(close);
   }
@@ -7027,8 +7055,7 @@ var Quorate = class extends Store {
       path: pathOf(template, path, query),
       headers,
       isOnce,
-      // A link names the node for reads, so its request must notice if that node is dead.
-      isRead: template === "/v1/files/{file}/link",
+      isLogWrite: method !== "get" && !AT_READ_NODE.includes(`${method.toUpperCase()} ${template}`),
       sendsTo: method === "post" && isPlainSend(template, input) ? String(path?.room) : void 0,
       body: body === void 0 ? void 0 : JSON.stringify(body)
     };

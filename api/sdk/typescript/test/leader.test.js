@@ -9,7 +9,7 @@ import { eventually } from "./until.js";
 
 const TIMEOUTS = { deadlineMs: 60_000, attemptMs: 60_000 };
 const READ = { method: "GET", path: "/v1/me", headers: {} };
-const WRITE = { ...READ, method: "POST" };
+const WRITE = { ...READ, method: "POST", isLogWrite: true };
 const STREAM = { ...READ, path: "/v1/stream" };
 
 /** Starts a node that answers with its id, unless `leaderFor` returns nothing for the request. */
@@ -138,4 +138,54 @@ test("writes stay with a load balancer, and with the page's own origin", () => {
     assert.deepEqual(nodes.beginSearch(0), []);
   }
   assert.equal(otherPage.nodes.choose(0, true).node, otherPage.b);
+});
+
+for (const hasChanged of [false, true]) {
+  const which = hasChanged ? "a new leader" : "a leader that the search found";
+  test(`the first write to ${which} leaves it once it is silent and replaced`, { timeout: 20_000 }, async (t) => {
+    let [leader, silent, unanswered] = ["3", undefined, 0];
+    const start = (id) => startNode(t, id, () => (id === silent ? void unanswered++ : leader));
+    const nodes = new Nodes(await Promise.all(["1", "2", "3"].map(start)), 0);
+    const transport = new Transport(nodes, () => 0);
+    await transport.call(WRITE, TIMEOUTS);
+    await eventually(() => nodes.except(nodes.preferredNode).every(({ id }) => id));
+    if (hasChanged) {
+      leader = "2";
+      await transport.call(READ, TIMEOUTS);
+    }
+    [silent, leader] = hasChanged ? ["2", "3"] : ["3", "2"];
+    // An attempt without a watch takes 60 s.
+    assert.equal((await transport.call(WRITE, TIMEOUTS, AbortSignal.timeout(5000))).text, "1");
+    assert.equal(unanswered, 1);
+  });
+}
+
+test("only requests that write to the log go to the leader", { timeout: 20_000 }, async (t) => {
+  const urls = await Promise.all(["1", "2"].map((id) => startNode(t, id, () => "2")));
+  const quorate = new Quorate({ nodes: urls, token: "t", random: () => 0 });
+  await eventually(async () => (await quorate.post("/v1/rooms", { body: {} })) === 2);
+  const expected = {
+    "post /v1/cluster/skip": 1,
+    "post /v1/cluster/snapshot": 1,
+    "post /v1/cluster/nodes/{id}/refill": 1,
+    "post /v1/files/{file}/link": 1,
+    "post /v1/invite-links/preview": 1,
+    "post /v1/mail/test": 1,
+    "post /v1/me/confirmation/begin": 1,
+    "post /v1/me/passkeys/begin": 1,
+    "post /v1/me/totp/begin": 1,
+    "put /v1/presence": 1,
+    "post /v1/push/apps/{app}/test": 1,
+    "post /v1/rooms/{room}/messages/{seq}/append": 1,
+    "post /v1/rooms/{room}/signals": 1,
+    "put /v1/rooms/{room}/typing": 1,
+    "post /v1/sessions/passkey/begin": 1,
+    "post /v1/rooms/{room}/messages/{seq}/stop": 2,
+  };
+  const answered = {};
+  for (const route of Object.keys(expected)) {
+    const [method, template] = route.split(" ");
+    answered[route] = await quorate[method](template, { path: { id: 2, file: "f", app: "app", room: "r", seq: 1 } });
+  }
+  assert.deepEqual(answered, expected);
 });

@@ -12,7 +12,7 @@ export interface Node {
   failures: number;
   /** The time before which the node gets no requests. */
   notBefore: number;
-  /** The node's id, if its last response said that it leads the cluster. */
+  /** The node's id, if its last response said that it leads, or if it was since chosen while it was the leader. */
   leaderId?: string | undefined;
   /** The id of the node that last responded at this URL. A failure clears it, so that writes avoid the URL. */
   id?: string | undefined;
@@ -81,6 +81,13 @@ export class Nodes {
 
   except(node: Node): Node[] {
     return this.#nodes.filter((other) => other !== node);
+  }
+
+  /** Lets an attempt watch for a silent leader, even if only another node has said that this one leads. */
+  recordAttempt(node: Node): void {
+    if (node === this.leader) {
+      node.leaderId = node.id;
+    }
   }
 
   /** Records which node has responded at this URL, and which leader it names. */

@@ -80,6 +80,29 @@ const NEVER_REPEATED: readonly string[] = [
   "/v1/users/{user}/keys",
 ];
 
+/** Requests that gain nothing at the leader, and so stay with the node for reads. */
+const AT_READ_NODE: readonly string[] = [
+  // Nodes never redirect these to the leader. A snapshot is taken by the node that receives the request.
+  "POST /v1/cluster/nodes/{id}/refill",
+  "POST /v1/cluster/skip",
+  "POST /v1/cluster/snapshot",
+  // A link names the node for reads, so its request must notice if that node is dead.
+  "POST /v1/files/{file}/link",
+  // Appended text stays at the node that receives it, so a change of leader must not move the appends.
+  "POST /v1/rooms/{room}/messages/{seq}/append",
+  // These write no log entry.
+  "POST /v1/invite-links/preview",
+  "POST /v1/mail/test",
+  "POST /v1/me/confirmation/begin",
+  "POST /v1/me/passkeys/begin",
+  "POST /v1/me/totp/begin",
+  "PUT /v1/presence",
+  "POST /v1/push/apps/{app}/test",
+  "POST /v1/rooms/{room}/signals",
+  "PUT /v1/rooms/{room}/typing",
+  "POST /v1/sessions/passkey/begin",
+];
+
 /**
  * A typed client for the routes of docs/API.md, except the event streams and `/v1/ws`, with failover between nodes.
  * Subscribers are notified when the session starts, is renewed, or ends.
@@ -227,7 +250,7 @@ export class Quorate extends Store {
     );
   }
 
-  /** @internal Registers a connection to `node`, which is closed if that node leads and is replaced. */
+  /** @internal Registers a connection to `readNode`, which is closed if that node leads and is replaced. */
   trackStream(close: () => void): Tracked {
     return this.#transport.track(close);
   }
@@ -292,8 +315,7 @@ export class Quorate extends Store {
       path: pathOf(template, path, query),
       headers,
       isOnce,
-      // A link names the node for reads, so its request must notice if that node is dead.
-      isRead: template === "/v1/files/{file}/link",
+      isLogWrite: method !== "get" && !AT_READ_NODE.includes(`${method.toUpperCase()} ${template}`),
       sendsTo: method === "post" && isPlainSend(template, input) ? String(path?.room) : undefined,
       body: body === undefined ? undefined : JSON.stringify(body),
     };

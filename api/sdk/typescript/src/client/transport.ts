@@ -36,8 +36,8 @@ export interface Request {
   readonly body?: string | undefined;
   /** If true, the request is not safe to repeat, and is not retried after an attempt that may have been applied. */
   readonly isOnce?: boolean;
-  /** If true, the request changes nothing, whatever its method. */
-  readonly isRead?: boolean;
+  /** If true, the request writes to the log, so a follower would forward it to the leader. */
+  readonly isLogWrite?: boolean;
   /** The room, if the request only sends a message with a `client_id`. A WebSocket can then carry it too. */
   readonly sendsTo?: string | undefined;
   /** Set for a file upload or download. */
@@ -161,7 +161,7 @@ export class Transport {
     read: (response: Response, abort: () => void, node: Node) => T | Promise<T>,
   ): Promise<T> {
     // A write costs less at the leader. One that cannot be given up avoids the risk that the leader has died.
-    const prefersLeader = request.method !== "GET" && !request.isRead && mayAbandon(request);
+    const prefersLeader = request.isLogWrite === true && mayAbandon(request);
     let deadline = performance.now() + deadlineMs;
     let transfers = 0;
     let uncertain = false;
@@ -191,6 +191,7 @@ export class Transport {
         // Choose again, because other requests may have found a working node during the pause.
         continue;
       }
+      this.#nodes.recordAttempt(node);
       const responseMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
       const budgetMs = Math.min(responseMs + pollMs, leftMs);
       // The time-out to send to the node. It excludes `wait_ms`, because the node adds that itself.
