@@ -37,7 +37,7 @@ pub use priority::{lower_thread_priority, with_low_priority};
 #[doc(hidden)]
 pub use released::*;
 #[doc(hidden)]
-pub use resources::Resources;
+pub use resources::{Resources, exact_cores};
 
 /// Fails the build if planted bugs (deliberate bugs for testing the tests) are compiled into a dependency while this
 /// crate's `testing` feature is off. This works because `is_planted` is a `const fn` only when they are compiled out.

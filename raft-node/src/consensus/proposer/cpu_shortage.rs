@@ -1,16 +1,16 @@
 //! Measures how short of CPU time this node is. Other processes count too, because they compete for the same cores.
 
-use std::num::NonZero;
 use std::time::Duration;
 
 use nix::sched::sched_getaffinity;
 use nix::time::ClockId;
 use nix::unistd::Pid;
+use quorate_storage::exact_cores;
 use tokio::time::Instant;
 
 /// The least time between two readings. The kernel counts idle time in steps of 10 ms.
 const READ_EVERY: Duration = Duration::from_millis(250);
-/// With this many idle cores there is no shortage. A single core must be idle for this share of the time.
+/// With this many idle cores there is no shortage. With fewer than two cores, this share of them must be idle.
 const IDLE_CORES_ENOUGH: f64 = 1.5;
 const IDLE_SHARE_ENOUGH: f64 = 0.75;
 /// The shortage is assumed to be this until it is known, and where a sandbox hides it.
@@ -36,7 +36,7 @@ struct Reading {
 impl CpuShortage {
     pub(super) fn new() -> Self {
         Self {
-            cores: std::thread::available_parallelism().map_or(1, NonZero::get) as f64,
+            cores: exact_cores(),
             last: None,
             value: UNKNOWN,
         }
