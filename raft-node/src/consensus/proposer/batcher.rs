@@ -52,7 +52,8 @@ pub(super) struct Batcher<S: StateStore> {
 
 /// An entry in flight.
 struct Flight {
-    commands: usize,
+    /// The commands that were not delayed. The callers of the others are not expected to send again soon.
+    prompt: usize,
     rows: u32,
     /// For each command that was taken from a queue, its weight, unless it was cancelled.
     weights: Vec<Option<Weight>>,
@@ -94,15 +95,16 @@ impl<S: StateStore> Batcher<S> {
                     let (taken, heavy) = self.take(was_heavy, is_due, now);
                     was_heavy = heavy.is_some();
                     let rows: u32 = taken.iter().map(|it| it.weight.rows).sum();
+                    let prompt = taken.iter().filter(|it| it.permit.is_none()).count();
                     let (payload, answers, weights) = self.pack(taken, now);
-                    let flight = Flight { commands: answers.len(), rows, weights, heavy };
+                    let flight = Flight { prompt, rows, weights, heavy };
                     self.flow.lock().window.on_proposal(rows, now);
                     if self.flow.lock().measures_cpu {
                         cpu_shortage.measure(now);
                     }
-                    pacing.on_proposal(flight.commands, cpu_shortage.value(), now);
+                    pacing.on_proposal(prompt, cpu_shortage.value(), now);
                     if let Some(payload) = payload {
-                        self.metrics.packed.observe(flight.commands as f64);
+                        self.metrics.packed.observe(answers.len() as f64);
                         in_flight.push(propose(self.raft.clone(), payload, answers).map(move |index| (flight, index)));
                     } else {
                         self.on_result(flight, None, &mut pacing);
@@ -124,7 +126,7 @@ impl<S: StateStore> Batcher<S> {
     /// Ends an entry. It has an index if it was committed.
     fn on_result(&self, flight: Flight, index: Option<u64>, pacing: &mut Pacing) {
         let now = Instant::now();
-        pacing.on_result(flight.commands, self.queued(now).0);
+        pacing.on_result(flight.prompt, self.queued(now).0);
         let mut flow = self.flow.lock();
         flow.window.on_result(flight.rows);
         if index.is_some() {
