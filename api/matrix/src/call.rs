@@ -13,7 +13,7 @@ use axum::extract::RawPathParams;
 use axum::response::Response;
 use bytes::Bytes;
 use http::request::Parts;
-use http::{HeaderValue, header};
+use http::{HeaderValue, StatusCode, header};
 use quorate_service::Service;
 use quorate_service::admission::client_address;
 use quorate_service::admission::offload::Offload;
@@ -48,7 +48,8 @@ type Reading<'a, T> = dyn Fn(&Snapshot<'_>) -> Result<T, Stop> + Sync + 'a;
 
 pub(crate) fn reply(body: impl Serialize) -> Reply {
     let mut json = Vec::with_capacity(REPLY_BYTES);
-    serde_json::to_writer(&mut json, &body).expect("a response has only strings as keys");
+    serde_json::to_writer(&mut json, &body)
+        .map_err(|error| Error::new(StatusCode::INTERNAL_SERVER_ERROR, "M_UNKNOWN", error))?;
     let mut response = Response::new(Body::from(json));
     let kind = HeaderValue::from_static("application/json");
     response.headers_mut().insert(header::CONTENT_TYPE, kind);
