@@ -139,7 +139,8 @@ impl<S: StateStore> Consensus<S> {
         }
     }
 
-    /// Fails unless this node reaches a leader, and has applied nearly all that is committed.
+    /// Fails unless this node reaches a leader, and has applied nearly all that is committed. The first success
+    /// ends [`Self::expect_rejoin`].
     pub(crate) fn check_current(&self) -> Result<(), String> {
         if !self.book.has_members() {
             return Err("the cluster is not initialised yet".to_owned());

@@ -153,7 +153,7 @@ pub(crate) struct Load {
     /// The number of acknowledged operations to read back and verify after the run
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u64).range(0..=SAMPLE_MAX as u64))]
     pub(super) sample: u64,
-    /// Exit with 1 if any request was refused or failed, also during the warm-up
+    /// Exit with 1 if any request was refused or failed, or a subscriber was interrupted, also during the warm-up
     #[arg(long)]
     pub(super) strict: bool,
 }

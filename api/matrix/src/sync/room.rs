@@ -118,7 +118,9 @@ impl RoomReader<'_> {
             };
             match root.map(|root| EventId::new(room.id, root).to_string()) {
                 None => section.unread_notifications = Some(numbers),
-                Some(root) => drop(section.unread_thread_notifications.insert(root, numbers)),
+                Some(root) => {
+                    section.unread_thread_notifications.insert(root, numbers);
+                }
             }
         }
         Ok(Some(section))

@@ -60,7 +60,8 @@ fn changes_after<V: View + ?Sized>(read: &Reader<'_, V>, after: Position) -> Res
         .flat_map(|entry| entry.touched.iter().map(|touched| (entry.rev, *touched)));
     let changes = items.filter_map(|(rev, touched)| Some((rev, Change::of(touched)?)));
     let mut changes: Vec<_> = changes.collect();
-    // New keys wake their owner. Their task is stored under that revision, and does not come back once it has ended.
+    // A change of keys always touches its owner's global account data, so only then can a task have begun to spread
+    // it. The task is stored under that revision.
     let is_global = |(_, change): &(_, Change)| matches!(change, Change::Private(_, PutAccountData::GLOBAL));
     if changes.iter().any(is_global) {
         let (user, subject) = (UserId::ROOT, 0);
