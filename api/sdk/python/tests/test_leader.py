@@ -158,3 +158,12 @@ def test_only_requests_that_write_to_the_log_go_to_the_leader(run, route, host):
         assert await mocks.hosts_of(*route.split()) == [host]
 
     run(scenario)
+
+
+def test_close_does_not_cancel_a_search_that_has_just_begun(run):
+    async def scenario(mocks):
+        await mocks.client.request("POST", "/v1/rooms")
+        await mocks.client.close()
+        assert sorted(mocks.probes) == ["b", "c"]
+
+    run(scenario)

@@ -17,6 +17,8 @@ Http = httpx.AsyncClient | Callable[[], httpx.AsyncClient]
 
 # The time that a cancelled call gets to end what it has begun.
 FINISH_S = 5.0
+# The time that `close` gives a search for the leader. httpx warns if it is cancelled just as it begins to connect.
+SEARCH_END_S = 0.1
 
 # What this process has inherited. Closing it, even by garbage collection, could end connections of the parent.
 _inherited: list[object] = []
@@ -94,6 +96,8 @@ class Resources:
         try:
             if is_ours and (pending := [*self.finishing, *cancelled]):
                 await asyncio.wait(pending, timeout=FINISH_S)
+            if is_ours and self._search and not self._search.done():
+                await asyncio.wait([self._search], timeout=SEARCH_END_S)
         finally:
             self.is_closed = True
             if is_ours and self._search and self._search.cancel():
