@@ -56,6 +56,8 @@ def test_every_kind_of_call_goes_on_to_a_node(server, answer, new_key, monkeypat
 
         def begun_at_the_server(call, *arguments):
             nodes.succeeded(foreign)
+            # A write would go straight to a known leader.
+            nodes._named_leader_id = None
             result = call(*arguments)
             assert (foreign.failures, client.node) == (1, URLS[0])
             return result

@@ -5,7 +5,7 @@ from itertools import cycle
 
 import httpx
 import pytest
-from quorate import AsyncQuorate, QuorateError, _nodes
+from quorate import AsyncQuorate, Quorate, QuorateError, _nodes
 
 from support import Clock
 
@@ -167,3 +167,17 @@ def test_close_does_not_cancel_a_search_that_has_just_begun(run):
         assert sorted(mocks.probes) == ["b", "c"]
 
     run(scenario)
+
+
+def test_a_blocking_client_lets_its_search_end_too():
+    answered = []
+
+    async def answer(request):
+        if request.url.path == "/livez":
+            await asyncio.sleep(0.005)
+            answered.append(request.url.host)
+        return httpx.Response(200, headers={"x-quorate-node": "1", "x-quorate-leader": "3"}, json={})
+
+    with Quorate(["http://a", "http://b"], http=httpx.AsyncClient(transport=httpx.MockTransport(answer))) as client:
+        client.request("POST", "/v1/rooms")
+    assert len(answered) == 1

@@ -18,7 +18,9 @@ Http = httpx.AsyncClient | Callable[[], httpx.AsyncClient]
 # The time that a cancelled call gets to end what it has begun.
 FINISH_S = 5.0
 # The time that `close` gives a search for the leader. httpx warns if it is cancelled just as it begins to connect.
-SEARCH_END_S = 0.1
+# The time has several steps, so that one pause of the process cannot use it up.
+SEARCH_END_STEPS = 10
+SEARCH_END_STEP_S = 0.01
 
 # What this process has inherited. Closing it, even by garbage collection, could end connections of the parent.
 _inherited: list[object] = []
@@ -42,6 +44,7 @@ class Resources:
             for is_long_poll in (False, True)
         }
         self._search: asyncio.Task[None] | None = None
+        self._may_search = True
         self.open_feeds = 0
         self.finishing: set[asyncio.Task[Any]] = set()
         self._writers: dict[asyncio.Future[None], asyncio.Task[Any] | None] = {}
@@ -67,8 +70,15 @@ class Resources:
 
     def find_leader(self) -> None:
         """Searches for the leader's URL in the background, if that is due. `close` ends the search."""
-        if (self._search is None or self._search.done()) and (nodes := self.nodes.begin_search()):
+        if self._may_search and (self._search is None or self._search.done()) and (nodes := self.nodes.begin_search()):
             self._search = asyncio.create_task(identify(self.http, nodes))
+
+    async def stop_searching(self) -> None:
+        """Begins no further search, and gives a running one time to connect. Only then may it be cancelled."""
+        self._may_search = False
+        for _ in range(SEARCH_END_STEPS):
+            if self._search and not self._search.done():
+                await asyncio.wait([self._search], timeout=SEARCH_END_STEP_S)
 
     def finish(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Starts work that goes on if its caller is cancelled. `close` waits for it."""
@@ -96,8 +106,8 @@ class Resources:
         try:
             if is_ours and (pending := [*self.finishing, *cancelled]):
                 await asyncio.wait(pending, timeout=FINISH_S)
-            if is_ours and self._search and not self._search.done():
-                await asyncio.wait([self._search], timeout=SEARCH_END_S)
+            if is_ours:
+                await self.stop_searching()
         finally:
             self.is_closed = True
             if is_ours and self._search and self._search.cancel():

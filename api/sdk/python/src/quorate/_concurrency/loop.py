@@ -164,6 +164,7 @@ class _LoopThread:
 
     async def _wait_and_clean_up(self) -> None:
         await self._closing.wait()
+        await self._resources.stop_searching()
         tasks = asyncio.all_tasks() - {asyncio.current_task()} - self._resources.finishing
         for task in tasks:
             task.cancel()
