@@ -21,6 +21,8 @@ pub(crate) struct Sample {
     pub(crate) p99_ms: f64,
     /// The number of refused and failed operations by code, including those of the warm-up.
     pub(crate) errors: BTreeMap<String, u64>,
+    /// How many of them began after the warm-up.
+    pub(crate) errors_after_warm_up: u64,
     /// CPU microseconds per unit, for all servers together.
     pub(crate) servers_us: f64,
     pub(crate) generator_us: f64,
@@ -71,6 +73,7 @@ impl Sample {
             generator_us: a_unit(cost.cpu.generator),
             catch_up_ms: cost.catch_up.as_secs_f64() * 1e3,
             errors,
+            errors_after_warm_up: report.errors_count(),
             read_back: report.read_back,
         }
     }
@@ -102,6 +105,7 @@ pub(crate) struct Medians {
     pub(crate) catch_up_ms: f64,
     /// Error counts by code, summed over all rounds.
     pub(crate) errors: BTreeMap<String, u64>,
+    pub(crate) errors_after_warm_up: u64,
     pub(crate) read_back: ReadBack,
 }
 
@@ -186,6 +190,7 @@ fn medians(samples: &[Sample]) -> Medians {
         generator_us: of(|sample| sample.generator_us),
         catch_up_ms: of(|sample| sample.catch_up_ms),
         errors,
+        errors_after_warm_up: samples.iter().map(|sample| sample.errors_after_warm_up).sum(),
         read_back,
     }
 }
@@ -212,6 +217,7 @@ pub(crate) mod tests {
             p50_ms,
             p99_ms,
             errors: BTreeMap::new(),
+            errors_after_warm_up: 0,
             servers_us: 100.0,
             generator_us: 10.0,
             catch_up_ms: 7.0,

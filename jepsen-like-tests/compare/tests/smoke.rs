@@ -42,13 +42,16 @@ fn entries(dir: &Path) -> Vec<std::path::PathBuf> {
     entries.map(|entry| entry.expect("it is readable").path()).collect()
 }
 
-/// Returns the report of a run with Quorate. An unoptimised node on a busy machine may refuse a burst as `overloaded`,
-/// and the run must then fail. No other error is allowed.
+/// Returns the report of a run with Quorate, which must have no error after a warm-up. An unoptimised node on a busy
+/// machine may refuse the first burst of a warm-up as `overloaded`, and the run must then fail.
 fn checked_report(output: &Output, out: &Path) -> Value {
     let stderr = String::from_utf8_lossy(&output.stderr);
     let json = std::fs::read(out.join("compare.json")).unwrap_or_else(|error| panic!("{error}: {stderr}"));
     let json: Value = serde_json::from_slice(&json).expect("it is JSON");
     let cells = json["figures"].as_array().expect("a list").iter();
+    for cell in cells.clone() {
+        assert_eq!(cell["medians"]["errors_after_warm_up"], 0, "{cell}");
+    }
     let errors = cells.flat_map(|cell| cell["medians"]["errors"].as_object().expect("a map").keys());
     let errors: Vec<_> = errors.collect();
     assert!(errors.iter().all(|code| *code == "overloaded"), "{stderr}");
@@ -118,6 +121,20 @@ fn quorate_and_the_bare_handler_are_compared() {
         "{stdout}"
     );
     assert_eq!(entries(dir.path()), [] as [std::path::PathBuf; 0], "nothing is left");
+}
+
+#[test]
+fn a_run_at_a_share_of_the_top_rate_measures_that_rate_first() {
+    let (dir, out) = (dir(), dir());
+    let line = format!(
+        "--only quorate --rounds 1 --work sustained-long --sustain 1s --out {}",
+        out.path().display()
+    );
+    let output = run(dir.path(), &line);
+    checked_report(&output, out.path());
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let (_, rest) = stderr.split_once("sustained, 256 clients").expect("it has run");
+    assert!(rest.contains("at 70 %"), "{stderr}");
 }
 
 #[test]
