@@ -4,6 +4,7 @@ mod backups;
 mod bundle;
 mod endpoints;
 mod integrity;
+mod keys;
 mod metrics;
 mod rules;
 mod views;

@@ -6,6 +6,7 @@ use quorate_client::wire::ClusterNode;
 
 use super::backups::{check_backup_steps, check_backups};
 use super::integrity::{check_integrity, check_skipped, is_quarantined, is_stalled, quarantine_advice};
+use super::keys::{check_backup_key, check_shared_keys};
 use super::views::check_views;
 use super::{Examination, Finding, Node};
 use crate::cluster::backups::age;
@@ -27,6 +28,7 @@ pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
     check_views(examination, &mut found);
     check_voters(examination, &mut found);
     check_settings(examination, &mut found);
+    check_shared_keys(examination, &mut found);
     check_clock_jump(examination, &mut found);
     check_capacity(examination, &mut found);
     check_backups(examination, &mut found);
@@ -37,6 +39,7 @@ pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
         if let Some(node) = examination.nodes.iter().find(|node| node.id == member.id) {
             check_machine(node, &mut found);
             check_root_tokens(node, &mut found);
+            check_backup_key(node, &mut found);
             check_certificates(node, examination.now.as_second() as f64, &mut found);
             check_integrity(examination, node, &mut found);
             check_data(node, &mut found);
@@ -390,20 +393,21 @@ fn check_certificates(Node { metrics, .. }: &Node, now_s: f64, found: &mut Findi
         .all("quorate_tls_files_rejected")
         .filter(|sample| sample.value > 0.0)
     {
-        if sample.label("port") == "authority" {
-            let advice =
-                "Its log gives the cause. If ca.crt or ca.key in --keys-dir is lost, copy both from another node.";
-            found.add("certificate", "it cannot renew its own certificate".to_owned(), advice);
-            continue;
-        }
-        found.add(
-            "certificate",
-            format!(
-                "it has refused the new files of its {} certificate, and still uses the earlier ones",
-                sample.label("port")
+        let (problem, advice) = match sample.label("port") {
+            "authority" => (
+                "it cannot renew its own certificate".to_owned(),
+                "Its log gives the cause. If ca.crt or ca.key in --keys-dir is lost or damaged, copy both from another node.",
             ),
-            "Replace them before it restarts. Its log gives the cause, and so does `quorate serve --check` with its settings.",
-        );
+            "public" => (
+                "it cannot use the file https.pem in --keys-dir, and has not passed it on".to_owned(),
+                "Replace the file. Its log gives the cause, and so does `quorate serve --check` with its settings.",
+            ),
+            port => (
+                format!("it has refused the new files of its {port} certificate, and still uses the earlier ones"),
+                "Replace them before it restarts. Its log gives the cause, and so does `quorate serve --check` with its settings.",
+            ),
+        };
+        found.add("certificate", problem, advice);
     }
 }
 
@@ -424,7 +428,7 @@ fn check_data(Node { metrics, .. }: &Node, found: &mut Findings) {
 }
 
 /// Formats node ids as `node 2` or `nodes 1, 3`.
-fn format_node_ids(ids: &[u64]) -> String {
+pub(super) fn format_node_ids(ids: &[u64]) -> String {
     let list: Vec<String> = ids.iter().map(u64::to_string).collect();
     format!("node{} {}", if ids.len() == 1 { "" } else { "s" }, list.join(", "))
 }
@@ -550,6 +554,12 @@ mod tests {
                 "token",
                 Some(1),
             ),
+            (
+                "quorate_backup_key_file_rejected 0",
+                "quorate_backup_key_file_rejected 1",
+                "key",
+                Some(1),
+            ),
             ("quorate_files_missing 0", "quorate_files_missing 2", "files", Some(1)),
             (
                 "quorate_audit_stalled_seconds 5",
@@ -588,6 +598,17 @@ mod tests {
         assert_eq!(kinds(&examination), [("members", None), ("authority", None)]);
         examination.nodes[1].view.as_mut().expect("it has one").cluster_id = "d".to_owned();
         assert_eq!(kinds(&examination), [("other_cluster", None), ("authority", None)]);
+    }
+
+    #[test]
+    fn a_key_is_compared_among_the_nodes_that_have_it() {
+        let mut examination = healthy();
+        let digest = |digest| Metrics::parse(&format!("quorate_key_digest{{key=\"backup key\"}} {digest}"));
+        (examination.nodes[0].metrics, examination.nodes[1].metrics) = (digest(7), digest(7));
+        assert_eq!(kinds(&examination), []);
+        examination.nodes[2].metrics = digest(6);
+        let problem = "the backup key differs between these groups of nodes: nodes 1, 2; node 3";
+        assert_eq!(findings(&examination)[0].problem, problem);
     }
 
     #[test]
