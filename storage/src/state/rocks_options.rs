@@ -49,9 +49,9 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     // Indexes and filters count towards the cache. Those of level 0 are pinned in it.
     tables.set_cache_index_and_filter_blocks(true);
     tables.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    // With 10 bits per key, 1% of the lookups of a missing key read a block unnecessarily. Most lookups during apply
-    // (is this name taken, was this key used) are for missing keys.
-    tables.set_bloom_filter(10.0, false);
+    // Most lookups during apply (is this name taken, was this key used) are for missing keys, and each asks a dozen
+    // tables. With 14 bits per key, 2% of them read a block unnecessarily. With the usual 10 bits, 11% would.
+    tables.set_bloom_filter(14.0, false);
     // Partition indexes and filters. The cache's shards are smaller than 1 MiB, and the filter or index of a table with
     // a few hundred thousand keys is larger. Unpartitioned, it would be read from its file for each lookup.
     tables.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
