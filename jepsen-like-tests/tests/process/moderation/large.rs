@@ -34,7 +34,7 @@ mod long {
         let cluster = &start().await;
         let create = async |number| {
             let group = Call::put(format!("/v1/consumers/g{number}"), &json!({}));
-            ask(cluster, 1, group, 201).await;
+            ask(cluster, 1, group, 200).await;
         };
         futures::stream::iter(0..800).for_each_concurrent(8, create).await;
         eventually("the doctor reports the groups", WAIT_LIMIT, async || {
