@@ -1,11 +1,12 @@
 //! A node's data directory: its owner, its lock and its layout.
 //!
 //! ```text
-//! IDENTITY     node id, random store id, cluster id once known; never changes afterwards
+//! IDENTITY     node id, random store id, cluster id once known, whether it is a trial; never changes afterwards
 //! LOCK         held as long as a process uses the directory
 //! PEERS        what the node remembers of its peers; it can do without
 //! ERASED       the last erasure of deleted data that the node has finished; without it, the node erases again
 //! REFUSED      only if the node must never start again: why
+//! KEY_PATH     only after a restore: where the file with the backup's key was
 //! log/         the Raft log; log.mark beside it
 //! state/       the applied state (RocksDB)
 //! files/       the contents of users' files
@@ -42,6 +43,8 @@ use crate::small_file;
 const VERSION_1: u64 = 1;
 /// Version 2, in which the log may be stored in segments.
 const VERSION: u64 = 2;
+/// The version of a trial's directory. Older builds refuse it, because they would run it as a real cluster.
+const VERSION_OF_TRIAL: u64 = 4;
 
 /// Only its owner may enter a data directory.
 const DIR_MODE: u32 = 0o700;
@@ -60,6 +63,7 @@ pub struct Identity {
     version: u64,
     /// Set if the directory holds the initial state of a new cluster.
     seed: Option<Seed>,
+    is_trial: bool,
 }
 
 /// An open, locked data directory. The lock is released when this value is dropped or the process exits.
@@ -109,6 +113,7 @@ impl NodeDir {
                     cluster_id: None,
                     version: VERSION_1,
                     seed: None,
+                    is_trial: false,
                 };
                 save_identity(dir, &identity).map_err(during("write the identity of"))?;
                 identity
@@ -158,6 +163,19 @@ impl NodeDir {
     #[doc(hidden)]
     pub fn has_seed_in(dir: &Path) -> bool {
         matches!(load_identity(dir), Ok(Some(Identity { seed: Some(_), .. })))
+    }
+
+    /// Returns whether `dir` holds what an interrupted restore or recovery has left. Takes no lock.
+    #[doc(hidden)]
+    pub fn has_unfinished_seed_in(dir: &Path) -> bool {
+        let seed = load_identity(dir).ok().flatten().and_then(|identity| identity.seed);
+        matches!(seed, Some(Seed::Unfinished { .. }))
+    }
+
+    /// Returns whether `dir` holds a trial: a restored copy that must never reach anything outside itself. Takes no lock.
+    #[doc(hidden)]
+    pub fn is_trial_in(dir: &Path) -> bool {
+        matches!(load_identity(dir), Ok(Some(Identity { is_trial: true, .. })))
     }
 
     pub fn identity(&self) -> Identity {
@@ -318,7 +336,8 @@ fn load_identity(dir: &Path) -> Result<Option<Identity>, OpenError> {
             .map_err(|error| corrupt(format!("the line for `{name}` has no valid number: {error}")))
     };
     let version = number("version")?;
-    if version > seed::VERSION {
+    let is_trial = lines.contains_key("trial");
+    if version > seed::VERSION && !(is_trial && version == VERSION_OF_TRIAL) {
         return Err(OpenError::TooNew {
             what: dir.display().to_string(),
             found: version,
@@ -337,12 +356,17 @@ fn load_identity(dir: &Path) -> Result<Option<Identity>, OpenError> {
         cluster_id: lines.get("cluster").cloned(),
         version,
         seed,
+        is_trial,
     }))
 }
 
 fn save_identity(dir: &Path, identity: &Identity) -> io::Result<()> {
+    let version = match identity.is_trial {
+        true => VERSION_OF_TRIAL,
+        false => identity.version,
+    };
     let mut lines = vec![
-        ("version", identity.version.to_string()),
+        ("version", version.to_string()),
         ("node", identity.node_id.to_string()),
         ("store", identity.store_id.clone()),
     ];
@@ -351,6 +375,9 @@ fn save_identity(dir: &Path, identity: &Identity) -> io::Result<()> {
     }
     if let Some(seed) = &identity.seed {
         lines.push(("seed", seed.to_line()));
+    }
+    if identity.is_trial {
+        lines.push(("trial", "yes".to_owned()));
     }
     small_file::replace(&identity_path(dir), &lines)
 }
@@ -401,6 +428,7 @@ mod tests {
                 cluster_id: Some("c1".to_owned()),
                 version: 1,
                 seed: None,
+                is_trial: false,
             }
         );
     }

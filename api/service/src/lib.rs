@@ -36,6 +36,8 @@ mod scheduled;
 mod service;
 mod steps;
 pub mod sync;
+#[doc(hidden)]
+pub mod trial;
 pub mod turn;
 
 pub use quorate_names as names;

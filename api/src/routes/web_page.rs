@@ -25,6 +25,8 @@ use crate::http::request::Call;
 const INDEX: &str = include_str!("../../web/dist/index.html");
 /// The place in the HTML where the client URLs of all nodes are inserted.
 const NODES: &str = r#"name="quorate-nodes" content=""#;
+/// The place in the HTML that says whether the node is a trial.
+const TRIAL: &str = r#"name="quorate-trial" content=""#;
 const SERVICE_WORKER_ALLOWED: HeaderName = HeaderName::from_static("service-worker-allowed");
 
 static DIST: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/web/dist");
@@ -133,7 +135,10 @@ async fn index(call: Call) -> Result<Response, Problem> {
          frame-ancestors 'none'"
     );
     // No escaping is needed, because a node's URL contains no special HTML characters.
-    let html = INDEX.replacen(NODES, &format!("{NODES}{nodes}"), 1);
+    let mut html = INDEX.replacen(NODES, &format!("{NODES}{nodes}"), 1);
+    if quorate_service::trial::is_active() {
+        html = html.replacen(TRIAL, &format!("{TRIAL}true"), 1);
+    }
     let policy = HeaderValue::try_from(policy)
         .map_err(|_| Problem::internal("the URL of a node is not a valid header value", false))?;
     let response = with_type(reply::plain(StatusCode::OK, html), "text/html; charset=utf-8");

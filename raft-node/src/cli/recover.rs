@@ -118,6 +118,10 @@ struct RecoveryResult {
 impl Recover {
     pub(crate) async fn run(self, output: &Output) -> Result<(), Failure> {
         check_distinct(&self.dirs).map_err(Failure::Local)?;
+        if let Some(dir) = self.dirs.iter().find(|dir| NodeDir::is_trial_in(dir)) {
+            let why = format!("{} holds a trial: restore again without --trial", dir.display());
+            return Err(Failure::conflict(why));
+        }
         let source = match &self.backup {
             Some(place) => {
                 let (destination, key) = backup::open(place, self.key_file.as_deref(), output)?;

@@ -48,6 +48,7 @@ impl<S: StateStore> Enrolment<S> {
 
     async fn answer(&self, request: Request) -> Result<Answer, Refusal> {
         let (consensus, config, token) = (&self.consensus, &self.config, request.secret.id());
+        quorate_service::trial::check().map_err(Final)?;
         self.readiness.check().map_err(Temporary)?;
         consensus.catch_up().await.map_err(temporary)?;
         let key = format!("{KEY_PREFIX}{token}");

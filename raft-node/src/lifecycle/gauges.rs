@@ -10,6 +10,7 @@ use quorate_storage::state::{RocksState, StateStore};
 
 use crate::audit::Stalled;
 use crate::backup::newest::{BackupGauges, newest_backups};
+use crate::backup::restore::pending::PendingGauges;
 use crate::cluster_status::peer_gauges::PeerGauges;
 use crate::cluster_status::total_gauges::TotalGauges;
 use crate::consensus::Consensus;
@@ -27,11 +28,15 @@ pub(super) fn spawn(
     let mut backups = BackupGauges::new(registry)?;
     let mut peers = PeerGauges::new(registry).context("failed to set up the metrics of peers")?;
     let mut totals = TotalGauges::new(registry).context("failed to set up the metrics of totals")?;
+    let mut pending = PendingGauges::new(registry).context("failed to set up the metrics of restores")?;
+    // `quorate init --restore` reads these as soon as the node is ready.
+    block_in_place(|| pending.update(&consensus));
     tokio::spawn(consensus.clone().update_gauges(metrics.clone()));
     let running = consensus.clone();
     let mut update = move || {
         peers.update(&consensus);
         totals.update(&consensus);
+        pending.update(&consensus);
         // An error can be ignored here: an unreadable state stops the node at its next request.
         if let Ok(newest) = consensus.state.read(newest_backups) {
             backups.set(newest);

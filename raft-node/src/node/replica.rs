@@ -1,5 +1,6 @@
 //! Passes each call of the API to the subject that carries it out.
 
+use std::future::ready;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -12,6 +13,7 @@ use quorate_service::replica::{
     AdminError, Backup, BackupProgress, ClusterStatus, DiskProgress, Level, MembershipChange, NewNode, NodeStatus,
     ReadOptions, Replica, ReplicaError, Verification, WriteOptions, WriteResult,
 };
+use quorate_service::trial;
 use quorate_state_machine::accounts::mail::server::has_mail;
 use quorate_state_machine::backups::{Plan, ScheduleBackups};
 use quorate_state_machine::bus::hooks;
@@ -102,7 +104,8 @@ impl<S: StateStore> Replica for NodeCore<S> {
 
     fn has_checks(&self) -> bool {
         let any = self.state.read(|view| checks::has_checks(view, SpaceId::MAIN));
-        any.unwrap_or(true)
+        // A trial cannot ask a check, and would refuse every message.
+        any.unwrap_or(true) && !trial::is_active()
     }
 
     fn search(&self) -> Option<Search> {
@@ -173,7 +176,7 @@ impl<S: StateStore> Replica for NodeCore<S> {
             peer_addr: node.peer_addr,
             replaces: node.replaces,
         };
-        Box::pin(self.subjects.reconfiguration.begin_change(request, deadline))
+        unless_trial(self.subjects.reconfiguration.begin_change(request, deadline))
     }
 
     fn is_read_replica(&self, id: u64) -> bool {
@@ -191,7 +194,7 @@ impl<S: StateStore> Replica for NodeCore<S> {
             peer_addr: node.peer_addr,
             replaces: node.replaces,
         };
-        Box::pin(self.subjects.reconfiguration.begin_change(request, deadline))
+        unless_trial(self.subjects.reconfiguration.begin_change(request, deadline))
     }
 
     fn promote(
@@ -244,7 +247,7 @@ impl<S: StateStore> Replica for NodeCore<S> {
     }
 
     fn begin_backup(&self, level: Level, deadline: Instant) -> BoxFuture<'_, Result<Backup, AdminError>> {
-        Box::pin(self.subjects.checkpoints.begin_backup(level, deadline.into()))
+        unless_trial(self.subjects.checkpoints.begin_backup(level, deadline.into()))
     }
 
     fn read_backup<'a>(&'a self, id: &'a str, piece: u64) -> BoxFuture<'a, Result<Bytes, AdminError>> {
@@ -256,7 +259,10 @@ impl<S: StateStore> Replica for NodeCore<S> {
     }
 
     fn prepare_backups(&self, plan: Plan) -> BoxFuture<'_, Result<ScheduleBackups, String>> {
-        Box::pin(self.subjects.scheduled.prepare_schedule(plan))
+        match trial::check() {
+            Ok(()) => Box::pin(self.subjects.scheduled.prepare_schedule(plan)),
+            Err(why) => Box::pin(ready(Err(why))),
+        }
     }
 
     fn backup_progress(&self, since: Revision) -> BoxFuture<'_, BackupProgress> {
@@ -285,5 +291,15 @@ impl<S: StateStore> Replica for NodeCore<S> {
 
     fn shutting_down(&self) -> BoxFuture<'static, ()> {
         Box::pin(self.stopping.clone().cancelled_owned())
+    }
+}
+
+/// Refuses work by which a trial's data would reach another node or a place of backups.
+fn unless_trial<'a, T: Send + 'a>(
+    work: impl Future<Output = Result<T, AdminError>> + Send + 'a,
+) -> BoxFuture<'a, Result<T, AdminError>> {
+    match trial::check() {
+        Ok(()) => Box::pin(work),
+        Err(why) => Box::pin(ready(Err(AdminError::Conflict(why)))),
     }
 }

@@ -4,12 +4,15 @@
 mod response;
 mod settings;
 mod transport;
+mod variables;
 
 use object_store::Error;
 use object_store::client::{HttpError, HttpErrorKind};
 
 use self::response::s3_error_message;
 pub use self::settings::{InvalidSettings, Settings};
+#[doc(hidden)]
+pub use self::variables::{credentials_file_text, read_credentials_file, use_credentials_file, variables};
 
 /// The maximum number of attempts per request of a backup, unless `AWS_MAX_ATTEMPTS` is set. The pauses between them add up to 65
 /// to 132 s.

@@ -36,6 +36,11 @@ pub struct Settings {
 }
 
 impl Settings {
+    /// Like [`Self::read`], with the variables of this process.
+    pub(crate) fn of_process(bucket: &str) -> Result<Self, InvalidSettings> {
+        Self::read(bucket, super::variables()?.into_iter())
+    }
+
     /// Reads and checks the settings without sending a request. Values are trimmed, and an empty variable counts as
     /// unset.
     pub fn read(bucket: &str, variables: impl Iterator<Item = (OsString, OsString)>) -> Result<Self, InvalidSettings> {

@@ -90,6 +90,7 @@ impl SeedDir {
             cluster_id: None,
             version: VERSION,
             seed: Some(Seed::Unfinished { from: from.clone() }),
+            is_trial: false,
         };
         save_identity(dir, &identity).map_err(failed)?;
         let seed = SeedDir {
@@ -105,6 +106,12 @@ impl SeedDir {
             small_file::remove_tree(&seed.files_dir()).map_err(failed)?;
         }
         Ok(seed)
+    }
+
+    /// Makes the directory that of a trial, for good, once it is finished.
+    #[doc(hidden)]
+    pub fn mark_as_trial(&mut self) {
+        self.identity.is_trial = true;
     }
 
     pub fn is_resumed(&self) -> bool {
@@ -299,6 +306,21 @@ mod tests {
         let node = NodeDir::open(&dir, 2).unwrap();
         assert_eq!((node.seed(), node.identity().cluster_id.as_deref()), (None, Some("c")));
         assert_eq!(node.identity().store_id, store_id);
+    }
+
+    #[test]
+    fn a_trial_stays_one_and_older_builds_refuse_it() {
+        let tmp = tempfile::tempdir().unwrap();
+        let mut seed = SeedDir::begin(tmp.path(), "a backup").unwrap();
+        seed.mark_as_trial();
+        assert!(NodeDir::has_unfinished_seed_in(tmp.path()));
+        seed.finish().unwrap();
+        assert!(!NodeDir::has_unfinished_seed_in(tmp.path()));
+        let node = NodeDir::open(tmp.path(), 1).unwrap();
+        node.leave_seed("c").unwrap();
+        node.leave_format_1().unwrap();
+        assert!(NodeDir::is_trial_in(tmp.path()));
+        assert!(load_identity(tmp.path()).unwrap().unwrap().version > VERSION);
     }
 
     #[test]

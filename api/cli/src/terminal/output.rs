@@ -117,6 +117,15 @@ pub fn format_size(bytes: u64) -> String {
     format!("{value:.1} TiB")
 }
 
+/// Returns `word` as a shell must get it, for a command that is printed to be copied.
+pub fn quote_for_shell(word: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "/:._-@=+,".contains(c);
+    match !word.is_empty() && word.chars().all(is_plain) {
+        true => word.to_owned(),
+        false => format!("'{}'", word.replace('\'', r"'\''")),
+    }
+}
+
 /// Like `escape_text`, but also escapes invisible characters, so that different names never look the same.
 pub fn escape_name(name: &str) -> String {
     let mut shown = String::with_capacity(name.len());

@@ -65,6 +65,7 @@ impl Client {
         tls: ClientConfig,
         is_lasting: bool,
     ) -> Result<Self, SendError> {
+        crate::trial::check().map_err(not_sent)?;
         let origin: Uri = url.origin().ascii_serialization().parse().map_err(not_sent)?;
         let Some((proxy, intercept)) = proxy.and_then(|proxy| Some((proxy, proxy.intercept(&origin)?))) else {
             let builder = builder(tls, is_lasting).dns_resolver(resolver.clone());

@@ -36,6 +36,7 @@ impl Resolver {
 
     /// Returns the allowed addresses of the host. Fails with [`SendError::Forbidden`] if it has none.
     pub(super) async fn allowed_addresses(&self, host: String) -> Result<Vec<SocketAddr>, BoxError> {
+        crate::trial::check()?;
         let mut found = self.all_addresses(host).await?;
         found.retain(|to| self.is_allowed(to.ip()));
         match found.is_empty() {

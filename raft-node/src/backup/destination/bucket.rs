@@ -45,7 +45,7 @@ impl Bucket {
     /// Parses `BUCKET/PREFIX`. All other settings come from the standard `AWS_*` environment variables.
     pub(super) fn parse(text: &str, output: Option<&Output>) -> Result<Self, Failure> {
         let (name, prefix) = text.split_once('/').unwrap_or((text, ""));
-        let settings = Settings::read(name, std::env::vars_os()).map_err(|invalid| Failure::Usage(invalid.0))?;
+        let settings = Settings::of_process(name).map_err(|invalid| Failure::Usage(invalid.0))?;
         let prefix = Path::parse(prefix.trim_end_matches('/'))
             .map_err(|error| Failure::Usage(format!("s3://{text}: {error}")))?;
         Ok(Self {

@@ -121,7 +121,7 @@ fn next_step(state: &RocksState) -> Result<Option<Command>, Fatal> {
     })
 }
 
-pub(super) fn run(state: &RocksState, command: Command, wall_ms: u64) -> Result<Outcome, Fatal> {
+pub(crate) fn run(state: &RocksState, command: Command, wall_ms: u64) -> Result<Outcome, Fatal> {
     let (outcome, changes) = state.read_once(|view| {
         let elapsed_ms = elapsed_ms(view, SpaceId::MAIN)?;
         let (mut overlay, envelope) = (Overlay::new(view), internal_command(command, INTERNAL_REQUEST_ID));

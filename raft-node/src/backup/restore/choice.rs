@@ -34,6 +34,7 @@ impl Source {
             kind,
             key: key.cloned(),
             with_deleted: false,
+            is_for_trial: false,
         };
         let single = async || {
             let folder = Folder::open(destination, key, choice.backup.as_deref()).await?;

@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use quorate_cli::terminal::exit::Failure;
-use quorate_cli::terminal::output::Output;
+use quorate_cli::terminal::output::{Output, format_size};
 use quorate_storage::files::FileDir;
 use quorate_storage::node_dir::SeedDir;
 use serde::Serialize;
 
 use super::contents::{ExtractTo, FileCounts};
 use super::source::{Built, Erased, Source};
-use super::{deletions, now_us};
+use super::{deletions, former_mail, now_us};
 use crate::backup::repository::format_ms;
 
 #[derive(Debug, Serialize)]
@@ -26,6 +26,23 @@ pub struct Restored {
     pub erased: Erased,
     #[serde(skip)]
     pub is_single: bool,
+}
+
+impl Restored {
+    pub fn describe(&self) -> String {
+        let moment = match self.is_single {
+            true => format!("taken at {}", self.taken_at),
+            false => format!("as of {}, revision {}", self.taken_at, self.revision),
+        };
+        format!(
+            "{} ({}, {moment}) is in {}{}\n{}",
+            self.backup,
+            format_size(self.bytes),
+            self.data_dir,
+            self.contents.warning(),
+            self.erased.describe()
+        )
+    }
 }
 
 pub async fn restore(source: &Source, dir: &Path, skips_damaged: bool, output: &Output) -> Result<Restored, Failure> {
@@ -63,20 +80,27 @@ pub async fn begin_seed(source: &Source, dir: &Path, from: &str, output: &Output
 
 /// Begins a new cluster in the state, adds its uploaded files, and completes the data directory.
 pub async fn finish_seed(
-    seed: SeedDir,
+    mut seed: SeedDir,
     (source, built): (&Source, Built),
     skips_damaged: bool,
     output: &Output,
 ) -> Result<(FileCounts, Erased), Failure> {
+    let mail = former_mail::read(&built.state)?;
     let (mut erased, relatives) = source
         .begin_cluster(&built, cluster_start_us(built.at_ms, output))
         .await?;
     let work_dir = seed.incoming_dir().join("later");
     erased.deletions = deletions::repeat((source, &built), &relatives, None, &work_dir, output).await?;
+    if let Some(command) = mail {
+        former_mail::keep(&built.state, &command)?;
+    }
     let dir = &FileDir::open(&seed.files_dir()).map_err(Failure::local)?;
     let into = ExtractTo::Node { dir, skips_damaged };
     let counted = source.read_files(built.base, built.contents()?, into).await?;
     drop(built);
+    if source.is_for_trial {
+        seed.mark_as_trial();
+    }
     seed.finish().map_err(Failure::local)?;
     Ok((counted, erased))
 }

@@ -34,6 +34,8 @@ pub struct Source {
     pub(super) key: Option<Key>,
     /// Whether later deletions are undone, whatever the policy says.
     pub with_deleted: bool,
+    /// Whether the restored data directory can only ever be a trial.
+    pub is_for_trial: bool,
 }
 
 pub(super) enum Kind {

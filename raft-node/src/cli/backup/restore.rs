@@ -4,9 +4,9 @@ use std::io::Write;
 use std::path::PathBuf;
 
 use quorate_cli::terminal::exit::Failure;
-use quorate_cli::terminal::output::{Output, escape_text, format_size};
+use quorate_cli::terminal::output::{Output, escape_text};
 use quorate_client::Client;
-use raft_node::backup::restore::{data_dir, room};
+use raft_node::backup::restore::{data_dir, inherited, room};
 
 use super::{ChoiceArgs, DestinationArgs};
 use crate::cli::interrupt::or_interrupted;
@@ -65,20 +65,12 @@ impl Restore {
         }
         let dir = self.data_dir.expect("clap requires --data-dir without --room");
         let restored = data_dir::restore(&source, &dir, self.skip_damaged_files, output).await?;
+        if let Some(key_file) = &self.stored.key_file {
+            inherited::note_key_path(&dir, key_file).map_err(Failure::local)?;
+            data_dir::chown_to_dir_owner(&dir).map_err(Failure::local)?;
+        }
         output.value(&restored, || {
-            let moment = match restored.is_single {
-                true => format!("taken at {}", restored.taken_at),
-                false => format!("as of {}, revision {}", restored.taken_at, restored.revision),
-            };
-            format!(
-                "{} ({}, {moment}) is in {}{}\n{}\n{}",
-                restored.backup,
-                format_size(restored.bytes),
-                restored.data_dir,
-                restored.contents.warning(),
-                restored.erased.describe(),
-                next_steps(&restored.data_dir)
-            )
+            format!("{}\n{}", restored.describe(), next_steps(&restored.data_dir))
         })
     }
 }

@@ -22,7 +22,7 @@ use quorate_state_machine::bucket_files::{Bucket, Object};
 use quorate_storage::files::{BLOCK_BYTES, SUM_BYTES, block_checksum, blocks};
 use tokio::sync::Semaphore;
 
-use crate::s3::{Settings, is_transient, reason};
+use crate::s3::{Settings, is_transient, reason, variables};
 
 /// What follows the cluster's id in the key of the marker. Part of the stored format.
 const MARKER: &str = ".marker";
@@ -73,9 +73,9 @@ fn name_of_probe(id: u64) -> String {
 
 /// Without a key, the client asks the machine's metadata service for one, and that failure looks like the bucket's.
 pub(super) fn credentials_hint() -> &'static str {
-    match std::env::var_os("AWS_ACCESS_KEY_ID") {
-        Some(_) => "",
-        None => " (the node has no AWS_ACCESS_KEY_ID, so it needs a role from its machine)",
+    match variables().is_ok_and(|all| all.iter().any(|(name, _)| name == "AWS_ACCESS_KEY_ID")) {
+        true => "",
+        false => " (the node has no AWS_ACCESS_KEY_ID, so it needs a role from its machine)",
     }
 }
 
@@ -214,13 +214,14 @@ impl BucketClient {
 
     /// Returns the client and the key of an object. `name` is what follows the cluster's id in the key.
     fn locate(&self, bucket: &Bucket, name: &str) -> Result<(AmazonS3, Path), BucketError> {
+        quorate_service::trial::check().map_err(BucketError::Unavailable)?;
         let path = bucket.url.trim_start_matches("s3://");
         let (bucket_name, prefix) = path.split_once('/').unwrap_or((path, ""));
         let key = Path::parse(format!("{prefix}/{}{name}", bucket.cluster_id));
         let key = key.map_err(|error| self.unavailable(&error.to_string()))?;
         let mut stores = lock(&self.stores);
         if !stores.contains_key(bucket_name) {
-            let settings = Settings::read(bucket_name, std::env::vars_os());
+            let settings = Settings::of_process(bucket_name);
             let settings = settings.map_err(|why| self.unavailable(&format!("in the node's environment, {why}")))?;
             if stores.len() == CLIENTS_MAX {
                 stores.clear();

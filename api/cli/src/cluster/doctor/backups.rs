@@ -1,5 +1,6 @@
 //! The checks of `quorate doctor` for backups that are late or failing.
 
+use super::restore::{are_backups_paused, is_trial};
 use super::rules::{BACKUP_OVERDUE, Findings};
 use super::{Examination, Node};
 use crate::cluster::backups::age;
@@ -12,6 +13,9 @@ pub(super) fn check_backups(Examination { nodes, now, .. }: &Examination, found:
     let Some(node) = nodes.iter().min_by_key(|node| node.unready.is_some()) else {
         return;
     };
+    if is_trial(node) {
+        return;
+    }
     let now_s = now.as_second() as f64;
     for taken in node.metrics.all("quorate_backup_taken_timestamp_seconds") {
         let mut schedules = node.metrics.all("quorate_backup_every_seconds");
@@ -37,6 +41,8 @@ pub(super) fn check_backups(Examination { nodes, now, .. }: &Examination, found:
         Some((sample.value as u64, sample.label("place").to_owned()))
     };
     match nodes.iter().filter_map(restorable).max() {
+        // That has a finding of its own.
+        _ if are_backups_paused(node) => {}
         Some((0, place)) => {
             let problem = format!("nothing is known to be restorable from {place}");
             found.add(BACKUP_OVERDUE, problem, SEE_STATUS);
@@ -62,7 +68,7 @@ pub(super) fn only_copy_warning(Examination { cluster, nodes, .. }: &Examination
     .into_iter()
     .any(|name| samples(name).next().is_some());
     let voters = cluster.nodes.iter().filter(|node| node.role == "voter").count();
-    (has_accounts && voters == 1 && !has_backups).then_some(
+    (has_accounts && voters == 1 && !has_backups && !nodes.iter().any(is_trial)).then_some(
         "the cluster has one voter and no schedule of backups, so one failed disk can lose its data. Add two voters, \
          or run `quorate backup schedule`",
     )

@@ -6,6 +6,7 @@ mod endpoints;
 mod integrity;
 mod keys;
 mod metrics;
+pub mod restore;
 mod rules;
 mod views;
 
@@ -30,6 +31,7 @@ The command looks for nodes that are down, lagging or refused by the cluster. It
 between nodes, clocks, DNS names, open-file limits, root tokens, certificates, disks, uploaded
 files, the audit log and scheduled backups. It also checks that all --endpoints belong to one
 cluster, and that the nodes agree on membership, settings, certificate authorities and versions.
+After a restore, it lists what is still off.
 
 It changes nothing. It reads /metrics from each node, so run it where it can reach the nodes
 directly, not only through a proxy.
@@ -154,7 +156,7 @@ async fn examine_node(client: &Client, id: u64) -> Result<Node, quorate_client::
     Ok(Node::new(id, &metrics, unready, view))
 }
 
-fn format_finding(finding: &Finding) -> String {
+pub fn format_finding(finding: &Finding) -> String {
     let subject = finding
         .node
         .map_or_else(|| "cluster".to_owned(), |id| format!("node {id}"));

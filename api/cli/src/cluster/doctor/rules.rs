@@ -7,6 +7,7 @@ use quorate_client::wire::ClusterNode;
 use super::backups::{check_backup_steps, check_backups};
 use super::integrity::{check_integrity, check_skipped, is_quarantined, is_stalled, quarantine_advice};
 use super::keys::{check_backup_key, check_shared_keys};
+use super::restore::check_restore;
 use super::views::check_views;
 use super::{Examination, Finding, Node};
 use crate::cluster::backups::age;
@@ -32,6 +33,7 @@ pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
     check_clock_jump(examination, &mut found);
     check_capacity(examination, &mut found);
     check_backups(examination, &mut found);
+    check_restore(examination, &mut found);
     check_skipped(examination, &mut found);
     for member in &examination.cluster.nodes {
         found.node = Some(member.id);
@@ -53,7 +55,7 @@ pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
 
 #[derive(Default)]
 pub(super) struct Findings {
-    all: Vec<Finding>,
+    pub(super) all: Vec<Finding>,
     /// The node that is being checked.
     node: Option<u64>,
 }

@@ -1,0 +1,42 @@
+//! A new epoch removes the SMTP server. A restore keeps the command that sets it again, without the password.
+
+use quorate_cli::cluster::doctor::restore::FORMER_MAIL_KEY;
+use quorate_cli::terminal::exit::Failure;
+use quorate_cli::terminal::output::quote_for_shell;
+use quorate_state_machine::PutData;
+use quorate_state_machine::accounts::mail::server::{GetMailServer, Security, Server};
+use quorate_storage::state::{RocksState, StateStore};
+use serde_json::json;
+
+use super::apply_as_root;
+use crate::consensus::internal_command::query_as_root;
+
+/// Returns the command, if the state has a server. Call it before the new epoch begins.
+pub(super) fn read(state: &RocksState) -> Result<Option<String>, Failure> {
+    let row = state.read_once(|view| query_as_root(view, GetMailServer));
+    Ok(row.map_err(Failure::local)?.flatten().map(|row| command(&row.server)))
+}
+
+pub(super) fn keep(state: &RocksState, command: &str) -> Result<(), Failure> {
+    let (key, value) = (FORMER_MAIL_KEY.to_owned(), Some(json!(command).to_string()));
+    // If root's data is full, only the reminder is lost.
+    apply_as_root(state, PutData { key, value }.into()).map(drop)
+}
+
+fn command(server: &Server) -> String {
+    let security = match server.security {
+        Security::Tls => "tls",
+        Security::StartTls => "starttls",
+        Security::Plain => "none",
+    };
+    let login = server.login.as_ref().map(|login| quote_for_shell(&login.user));
+    format!(
+        "quorate mail set {} --port {} --security {security} --sender {} --base-url {} --digest-after {}ms{}",
+        quote_for_shell(&server.host),
+        server.port,
+        quote_for_shell(&server.from),
+        quote_for_shell(&server.base_url),
+        server.digest_after_ms,
+        login.map_or(String::new(), |user| format!(" --login {user} --password-file FILE"))
+    )
+}
