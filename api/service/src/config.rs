@@ -41,6 +41,9 @@ pub struct ServiceOptions {
     /// Whether the page uses only its own origin, because browsers do not trust the certificates at the nodes' URLs.
     #[doc(hidden)]
     pub hides_node_urls: bool,
+    /// Whether `/metrics` is only for admins, because monitoring has an address of its own.
+    #[doc(hidden)]
+    pub guards_metrics: bool,
     /// The private networks from which previews of links may be fetched.
     #[doc(hidden)]
     pub preview_allowed: Vec<ipnet::IpNet>,

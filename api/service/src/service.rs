@@ -50,6 +50,8 @@ pub struct Service {
     pub support_page: Option<String>,
     #[doc(hidden)]
     pub hides_node_urls: bool,
+    #[doc(hidden)]
+    pub guards_metrics: bool,
     pub turn: TurnServers,
     pub concurrency: ConcurrencyLimiter,
     pub user_rate: UserRate,
@@ -120,6 +122,7 @@ impl Service {
             public_url: options.public_url,
             support_page: options.support_page,
             hides_node_urls: options.hides_node_urls,
+            guards_metrics: options.guards_metrics,
             turn: options.turn,
             key_use: KeyUse::default(),
             concurrency: ConcurrencyLimiter::new(&limits, &metrics),

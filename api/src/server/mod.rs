@@ -4,6 +4,8 @@
 mod connection;
 pub(crate) mod cors;
 mod event_stream;
+#[doc(hidden)]
+pub mod metrics;
 mod slots;
 mod stall;
 pub mod tls;

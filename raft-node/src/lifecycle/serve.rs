@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use prometheus::Registry;
+use quorate_api::server::metrics::serve_metrics;
 use quorate_api::server::tls::ServerTls;
 use quorate_api::{ApiConfig, Limits};
 use quorate_service::Service;
@@ -150,6 +151,8 @@ async fn run_as(
     // Bind the addresses before touching the data directory, because a port in use is the most common mistake.
     let client_port = Port::bind(config.client_addr, "client")?;
     let peer_port = Port::bind(config.peer_addr, "peer")?;
+    let metrics_port = options.metrics_addr.map(|addr| Port::bind(addr, "metrics"));
+    let metrics_port = metrics_port.transpose()?;
 
     let registry = Registry::new();
     let encryption = Encryption::open(&config, options.keys.clone(), &registry)?;
@@ -288,6 +291,10 @@ async fn run_as(
     let drain_timeout = api.limits.shutdown_grace + DRAIN_MARGIN;
     let service = Service::start_with(node.clone(), api, options.service);
     tokio::spawn(quorate_service::previews::leader::run(Arc::downgrade(&service)));
+    if let Some(port) = metrics_port {
+        let serving = serve_metrics(port.listen()?, Arc::downgrade(&service));
+        tokio::spawn(stop_http.clone().run_until_cancelled_owned(serving));
+    }
     let mut http = spawn_http(client_port.listen()?, encryption.client, service, &stop_http);
     tracing::info!(
         node = config.id, client_addr = %config.client_addr, peer_addr = %config.peer_addr,

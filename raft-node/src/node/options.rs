@@ -1,5 +1,6 @@
 //! The settings that were added after [`Config`](crate::config::Config) was released.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -32,6 +33,9 @@ pub struct RunOptions {
     /// Set if the node keeps its own certificates.
     #[doc(hidden)]
     pub keys: Option<KeyOptions>,
+    /// Where the node serves `/metrics` without TLS or a token.
+    #[doc(hidden)]
+    pub metrics_addr: Option<SocketAddr>,
 }
 
 impl Default for RunOptions {
@@ -46,6 +50,7 @@ impl Default for RunOptions {
             repair: RepairOptions::default(),
             backup_key_file: None,
             keys: None,
+            metrics_addr: None,
         }
     }
 }

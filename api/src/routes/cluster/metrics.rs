@@ -4,6 +4,8 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
 use quorate_client::wire;
 use quorate_service::metrics::Metrics;
+use quorate_service::replica::Level;
+use quorate_state_machine::Code;
 
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
@@ -13,13 +15,21 @@ use crate::routes::Table;
 
 pub(super) fn routes(table: Table) -> Table {
     table.section("Health").add(
-        Operation::probe(wire::METRICS, "Read the Prometheus metrics").text("text/plain; version=0.0.4"),
+        Operation::probe(wire::METRICS, "Read the Prometheus metrics")
+            .description("Needs no token. On a node with `--metrics-addr`, it is for admins and root.")
+            .errors(&[Code::Unauthenticated, Code::Forbidden])
+            .text("text/plain; version=0.0.4"),
         get,
     )
 }
 
 pub(super) async fn get(call: Call) -> Result<Response, Problem> {
-    call.params()?;
+    let params = call.params()?;
+    if call.app.guards_metrics {
+        // The metrics are needed most when there is no majority to confirm a role.
+        let intent = call.admin_intent(&params)?;
+        call.check_admin_at(Level::Local, &intent, None).await?;
+    }
     let text = call.app.metrics.text();
     let text = text.map_err(|error| Problem::internal(format!("failed to write the metrics: {error}"), false))?;
     let response = reply::plain(StatusCode::OK, text);

@@ -2,5 +2,6 @@
 
 mod audit;
 mod blocked_log_output;
+mod metrics;
 mod pid_1;
 mod tls;

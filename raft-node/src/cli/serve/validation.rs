@@ -63,6 +63,8 @@ impl Settings {
                 options.connections_max
             )));
         }
+        options.metrics_addr = self.node.metrics_addr;
+        options.service.guards_metrics = options.metrics_addr.is_some();
         options.files_cache_bytes = self.storage.files_cache_bytes.unwrap_or(options.files_cache_bytes);
         options.backup_key_file.clone_from(&self.storage.backup_key_file);
         options.service.outgoing_proxy = self.web.proxy()?;

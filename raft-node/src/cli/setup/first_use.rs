@@ -22,6 +22,8 @@ use crate::cli::{root_data, upgrade};
 /// The name of the first account, until its owner chooses one.
 const ADMIN: &str = "admin";
 const CERTIFICATE_TIMEOUT: Duration = Duration::from_secs(90);
+const METRICS_HINT: &str = "\n\nBy default, anybody can read /metrics at the chat's address. To serve it only to \
+    Prometheus, add a line such as metrics_addr = \"127.0.0.1:7301\" to each node's quorate.toml, and restart it.";
 
 #[derive(Serialize)]
 pub(super) struct NextSteps {
@@ -135,6 +137,7 @@ impl NextSteps {
                 "\n\nThree machines survive the loss of one. Run one line on each further machine, within 24 hours:";
         }
         text.extend(self.join_tokens.iter().map(|token| format!("\n  quorate join {token}")));
+        text += METRICS_HINT;
         text + "\n\nFor backups, copy the file backup-key from beside the settings to a safe place, and run `quorate backup schedule`."
     }
 }

@@ -1,5 +1,5 @@
-//! Checks whether the node could listen on its client and peer addresses. Uses only information from the kernel, and
-//! never binds or connects.
+//! Checks whether the node could listen on its addresses. Uses only information from the kernel, and never
+//! binds or connects.
 
 use std::fs::read_to_string;
 use std::net::{IpAddr, SocketAddr};
@@ -14,15 +14,18 @@ use crate::config::Config;
 const LISTEN: &str = "0A";
 const CAP_NET_BIND_SERVICE: u64 = 1 << 10;
 
-pub(super) fn check(config: &Config, findings: &mut Findings) {
-    if collide(config.client_addr, config.peer_addr) {
-        findings.error("client-addr and peer-addr overlap: give them different ports");
+pub(super) fn check(config: &Config, metrics_addr: Option<SocketAddr>, findings: &mut Findings) {
+    let mut wanted = vec![("client-addr", config.client_addr), ("peer-addr", config.peer_addr)];
+    wanted.extend(metrics_addr.map(|addr| ("metrics-addr", addr)));
+    for (at, (first, addr)) in wanted.iter().enumerate() {
+        for (second, _) in wanted[at + 1..].iter().filter(|(_, other)| collide(*addr, *other)) {
+            findings.error(format!("{first} and {second} overlap: give them different ports"));
+        }
     }
     check_advertised_ports(config, findings);
     let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|table| read_to_string(table).unwrap_or_default());
     let sockets: Vec<&str> = tables.iter().flat_map(|table| table.lines()).collect();
     let listeners: Vec<SocketAddr> = sockets.iter().copied().filter_map(listener).collect();
-    let wanted = [("client-addr", config.client_addr), ("peer-addr", config.peer_addr)];
     // A running node may hold these ports itself. That is not a conflict, because a restart releases them first.
     let own = match findings.running {
         true => running_node_listeners(config, &sockets),

@@ -36,7 +36,7 @@ pub fn run(config: &mut Config, options: &RunOptions, mut advice: Vec<String>) -
     let mut findings = Findings::default();
     advice.into_iter().for_each(|advice| findings.warn(advice));
     files::check(config, &mut findings);
-    addresses::check(config, &mut findings);
+    addresses::check(config, options.metrics_addr, &mut findings);
     certificates::check(config, options.keys.as_ref(), &mut findings);
     findings
 }

@@ -23,6 +23,10 @@ pub(crate) struct NodeSettings {
     /// Required. Address to listen on for the other nodes (its peers) [example: 10.0.0.1:7201]
     #[arg(long, env = "QUORATE_PEER_ADDR", value_name = "IP:PORT")]
     pub(crate) peer_addr: Option<SocketAddr>,
+    /// Address to listen on for Prometheus. It serves only `/metrics`, without TLS or a token, so choose a private
+    /// address. On the client address, `/metrics` is then only for admins and root [example: 10.0.0.1:7301]
+    #[arg(long, env = "QUORATE_METRICS_ADDR", value_name = "IP:PORT")]
+    pub(crate) metrics_addr: Option<SocketAddr>,
     /// Required unless `--join` is set. The nodes of a new cluster, separated by commas. Each entry has a node's id,
     /// peer address and client URL. Use the same list on all of these nodes [example:
     /// `1=10.0.0.1:7201=http://10.0.0.1:7101,2=10.0.0.2:7201=http://10.0.0.2:7101,3=10.0.0.3:7201=http://10.0.0.3:7101`]

@@ -7,12 +7,13 @@ use super::{Overrides, definition, nearest};
 
 const COMMENT_WIDTH: usize = 100;
 /// The settings that describe one machine. A joining node gets all others.
-const OF_ONE_NODE: [&str; 16] = [
+const OF_ONE_NODE: [&str; 17] = [
     "id",
     "data_dir",
     "keys_dir",
     "client_addr",
     "peer_addr",
+    "metrics_addr",
     "initial_cluster",
     "join",
     "replica",
