@@ -18,6 +18,7 @@ pub mod commands;
 mod follow;
 pub mod global;
 pub mod import;
+mod links;
 mod pagination;
 pub mod terminal;
 #[doc(hidden)]

@@ -6,6 +6,7 @@ use quorate_client::wire::{InviteLink, InviteMail, InviteRole, NewInviteLink};
 use serde_json::json;
 
 use super::sessions::DAY_MS;
+use crate::links;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, escape_name};
 
@@ -79,9 +80,8 @@ impl Invite {
                 let mut new = NewInviteLink::default();
                 (new.role, new.rooms) = (terms.role, terms.rooms);
                 (new.ttl_ms, new.uses_max) = (Some(terms.days * DAY_MS), uses);
-                // Others may be unable to reach the endpoint, which is often on loopback.
-                let public_url = client.sign_in_methods().await?.public_url;
-                let page = public_url
+                let page = links::public_url(&client)
+                    .await?
                     .or_else(|| client.endpoints().into_iter().next())
                     .unwrap_or_default();
                 let link = client.create_invite_link(&new).await?;

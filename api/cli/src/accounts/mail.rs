@@ -10,6 +10,7 @@ use quorate_names::duration;
 use serde_json::json;
 
 use super::push_apps::read_secret;
+use crate::links;
 use crate::terminal::confirmation::Confirmation;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, escape_text};
@@ -17,7 +18,7 @@ use crate::terminal::output::{Output, escape_text};
 const DAY: Duration = Duration::from_secs(86_400);
 
 const EXAMPLES: &str = "Examples:
-  quorate mail set smtp.example.org --sender chat@example.org --base-url https://chat.example.org
+  quorate mail set smtp.example.org --sender chat@example.org
   quorate mail test ann@example.org";
 
 #[derive(Debug, Subcommand)]
@@ -73,9 +74,9 @@ pub struct SetServer {
     /// The address from which mails come
     #[arg(long)]
     sender: String,
-    /// URL of the chat page, used for the links in mails
+    /// URL of the chat page, used for the links in mails [default: the cluster's public URL]
     #[arg(long, value_name = "URL")]
-    base_url: String,
+    base_url: Option<String>,
     /// How long a mention or a direct message stays unread before the user gets a digest (a mail about such messages);
     /// 0s turns digests off
     #[arg(long, value_name = "TIME", default_value = "15m", value_parser = |text: &str| duration::parse_with_unit(text, Duration::ZERO..=DAY))]
@@ -86,7 +87,7 @@ impl Mail {
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let done = match self {
             Self::Set(set) => {
-                client.put_mail_server(&set.settings()?).await?;
+                client.put_mail_server(&set.settings(&client).await?).await?;
                 "saved; try it with `quorate mail test ADDRESS`"
             }
             Self::Status => {
@@ -127,10 +128,16 @@ impl Mail {
 }
 
 impl SetServer {
-    fn settings(self) -> Result<NewMailServer, Failure> {
+    async fn settings(self, client: &Client) -> Result<NewMailServer, Failure> {
+        let base_url = match self.base_url {
+            Some(given) => given,
+            None => links::public_url(client).await?.ok_or_else(|| {
+                Failure::Usage("the cluster has no public URL for the links in mails: give --base-url".to_owned())
+            })?,
+        };
         let mut new = NewMailServer::default();
         (new.host, new.port, new.security) = (self.host, self.port, Some(self.security));
-        (new.user, new.sender, new.base_url) = (self.login, self.sender, self.base_url);
+        (new.user, new.sender, new.base_url) = (self.login, self.sender, base_url);
         new.password = self.password_file.as_deref().map(read_secret).transpose()?;
         new.digest_after_ms = Some(self.digest_after.as_millis() as u64);
         Ok(new)

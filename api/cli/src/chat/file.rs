@@ -8,6 +8,7 @@ use serde_json::json;
 use tokio::io::AsyncWriteExt;
 
 use crate::cluster::file_store;
+use crate::links;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::format_size;
 use crate::terminal::output::{Output, escape_text};
@@ -112,7 +113,8 @@ impl File {
             }
             File::Link { id } => {
                 let (node, link) = client.file_link_with_node(&id).await?;
-                output.value(&link, || escape_text(&format!("{node}{}", link.url)))
+                let origin = links::public_url(&client).await?.unwrap_or(node);
+                output.value(&link, || escape_text(&format!("{origin}{}", link.url)))
             }
         }
     }

@@ -108,9 +108,12 @@ async fn create(call: Call) -> Result<Response, Problem> {
     Ok(reply::json(StatusCode::CREATED, &wire::IncomingWithUrl { name, sender, url })?.with_commit(&committed))
 }
 
-/// Returns the scheme, host and port under which the caller reached this node. The result is sent only to the caller,
-/// so it is safe to trust the caller's headers.
+/// Returns the cluster's public URL, or else the scheme, host and port under which the caller reached this node. The
+/// result is sent only to the caller, so it is safe to trust the caller's headers.
 fn origin(call: &Call) -> String {
+    if let Some(url) = &call.app.public_url {
+        return url.clone();
+    }
     // Each proxy appends to these lists, so the first element is the caller's.
     let first = |name: &str| Some(call.parts.headers.get(name)?.to_str().ok()?.split(',').next()?.trim());
     // Reads a parameter of the `Forwarded` header (RFC 7239).

@@ -2,6 +2,7 @@
 
 mod audit;
 mod blocked_log_output;
+mod links;
 mod metrics;
 mod pid_1;
 mod tls;
