@@ -130,14 +130,23 @@ pub(crate) fn line(message: &Message) -> String {
     )
 }
 
-/// Shortens an RFC 3339 time to whole seconds, for readability.
+/// Shortens an RFC 3339 time to whole seconds, for readability. It keeps its zone, so that `--until` accepts it.
 pub(crate) fn time(time: &str) -> String {
-    time.get(..19).unwrap_or(time).replace('T', " ")
+    let (seconds, rest) = time.split_once('.').unwrap_or((time, ""));
+    let zone = rest.trim_start_matches(|it: char| it.is_ascii_digit());
+    format!("{}{zone}", seconds.replace('T', " "))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_shortened_time_keeps_its_zone() {
+        assert_eq!(time("2026-01-02T03:04:05.678Z"), "2026-01-02 03:04:05Z");
+        assert_eq!(time("2026-01-02T03:04:05Z"), "2026-01-02 03:04:05Z");
+        assert_eq!(time("2026-01-02T03:04:05.6+01:00"), "2026-01-02 03:04:05+01:00");
+    }
 
     #[test]
     fn a_message_is_one_line_whatever_it_says() {
@@ -162,21 +171,27 @@ mod tests {
             redacted_at: None,
             attributes: None,
         };
-        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  (re 3) <alice> a⏎\\u{1b}b");
+        assert_eq!(
+            line(&message),
+            "     7  2026-01-02 03:04:05Z  (re 3) <alice> a⏎\\u{1b}b"
+        );
         message.kind = "action".into();
         message.thread = Some(2);
-        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  (in 2) * alice a⏎\\u{1b}b");
+        assert_eq!(
+            line(&message),
+            "     7  2026-01-02 03:04:05Z  (in 2) * alice a⏎\\u{1b}b"
+        );
         (message.reply_to, message.thread) = (None, None);
         message.text = Some("waves".into());
-        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  * alice waves");
+        assert_eq!(line(&message), "     7  2026-01-02 03:04:05Z  * alice waves");
         message.kind = "system".into();
-        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  -- waves");
+        assert_eq!(line(&message), "     7  2026-01-02 03:04:05Z  -- waves");
         message.edited_at = Some("2026-01-02T03:05:05.678Z".into());
-        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  -- waves (edited)");
+        assert_eq!(line(&message), "     7  2026-01-02 03:04:05Z  -- waves (edited)");
         message.interrupted = true;
-        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  -- waves (interrupted)");
+        assert_eq!(line(&message), "     7  2026-01-02 03:04:05Z  -- waves (interrupted)");
         message.kind = "text".into();
         message.text = None;
-        assert_eq!(line(&message), "     7  2026-01-02 03:04:05  <alice> (redacted)");
+        assert_eq!(line(&message), "     7  2026-01-02 03:04:05Z  <alice> (redacted)");
     }
 }

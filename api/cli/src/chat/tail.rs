@@ -168,7 +168,7 @@ mod tests {
         };
         assert_eq!(
             edited_line(&edited),
-            "     7  2026-01-02 03:04:05  ** edited: a⏎\\u{1b}b"
+            "     7  2026-01-02 03:04:05Z  ** edited: a⏎\\u{1b}b"
         );
         let json = serde_json::to_value(TaggedEvent {
             event: "edit",
@@ -181,7 +181,7 @@ mod tests {
         edited.text = None;
         assert_eq!(
             edited_line(&edited),
-            "     7  2026-01-02 03:04:05  ** edited: (redacted since)"
+            "     7  2026-01-02 03:04:05Z  ** edited: (redacted since)"
         );
         let redacted = Redacted {
             sender: None,
@@ -190,6 +190,6 @@ mod tests {
             rev: 9,
             redacted_at: Some("2026-01-02T03:04:05.678Z".into()),
         };
-        assert_eq!(redacted_line(&redacted), "     7  2026-01-02 03:04:05  ** redacted");
+        assert_eq!(redacted_line(&redacted), "     7  2026-01-02 03:04:05Z  ** redacted");
     }
 }
