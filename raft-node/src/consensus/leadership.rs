@@ -159,7 +159,7 @@ impl<S: StateStore> Consensus<S> {
         }
         let is_chosen = to.is_some();
         let to = match to {
-            Some(to) if to == self.book.id => return Ok(to),
+            Some(to) if to == self.book.id => return self.confirm_majority().await.map(|()| to),
             Some(to) => to,
             None => self
                 .best_successor()
@@ -192,6 +192,23 @@ impl<S: StateStore> Consensus<S> {
             Err(_) => Err(AdminRefusal::Conflict(format!(
                 "node {to} has not taken leadership over in time"
             ))),
+        }
+    }
+
+    /// Fails unless a majority follows this node now. Busy nodes have the time of a lease to answer a heartbeat instead.
+    async fn confirm_majority(&self) -> Result<(), AdminRefusal> {
+        let began = Instant::now();
+        if self.local_read_index().await.is_ok() {
+            return Ok(());
+        }
+        tokio::time::sleep_until(began + self.lease()).await;
+        match (self.leads(), self.holds_lease()) {
+            (true, true) => Ok(()),
+            (true, false) => Err(AdminRefusal::Conflict(format!(
+                "no majority of the voters answers node {}, so it cannot lead: see `quorate status`",
+                self.book.id
+            ))),
+            (false, _) => Err(AdminRefusal::NotLeader),
         }
     }
 

@@ -20,6 +20,17 @@ async fn remove(cluster: &Cluster, via: u64, id: u64, status: u16) -> Response {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_transfer_to_the_leader_itself_needs_a_majority() {
+    let cluster = Cluster::options().start().await.unwrap();
+    let leader = cluster.leader().await.unwrap();
+    let transfer = ["node", "transfer", "--to", &leader.to_string()];
+    quorate(&cluster, &transfer, 0).await;
+    cluster.kill_together(&cluster.others(leader)).await.unwrap();
+    let refused = quorate(&cluster, &transfer, 1).await;
+    assert!(refused.stderr.contains("no majority"), "{refused:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ids_and_addresses_are_taken_once_and_changes_come_one_at_a_time() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();

@@ -12,7 +12,8 @@ Examples:
   quorate node transfer          # to a voter that the leader chooses
   quorate node transfer --to 2   # to node 2
 
-Use this before maintenance on the leader's machine, for example. The command exits once another node is the leader.";
+Use this before maintenance on the leader's machine, for example. The command exits once the chosen node is the leader.
+It fails if no majority of the voters is running.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
