@@ -49,6 +49,12 @@ impl Process {
         self
     }
 
+    /// Returns a process with the same log that lacks this argument. It has not been started.
+    pub fn without_arg(&self, left_out: &str) -> Self {
+        let args = self.args.iter().filter(|arg| *arg != left_out).cloned().collect();
+        Self::new(self.binary.clone(), args, self.log.clone()).wrapped_in(self.wrapper.clone())
+    }
+
     pub fn start(&self) -> Result<()> {
         let mut child = self.child.lock().expect("no holder of this lock panics");
         if let Some(before) = child.as_mut() {

@@ -34,7 +34,7 @@ pub(crate) struct NoCluster;
 /// A node that cannot reach the cluster now starts under its configured id. Its peers then refuse it,
 /// [`mark_if_id_must_change`] marks its directory, and the next start takes a new id. A directory without that marker
 /// keeps its id, because it may belong to a member that its leader has not contacted yet.
-pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
+pub(crate) async fn choose_id(config: Config) -> anyhow::Result<Config> {
     let others = other_urls(&config);
     let marks = [ID_REFUSED, NO_CLUSTER].map(|name| config.data_dir.join(name));
     let [is_refused, has_no_cluster] = marks.each_ref().map(|mark| mark.exists());
@@ -47,26 +47,35 @@ pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
     for mark in marks.iter().filter(|mark| mark.exists()) {
         std::fs::remove_file(mark).with_context(|| format!("failed to remove {}", mark.display()))?;
     }
-    let id = match is_empty {
-        true => {
-            let spent = member_at_own_address(&config, &others).await?.max(refused);
-            spent.map(|spent| config.id + (spent.saturating_sub(config.id) / ID_STEP + 1) * ID_STEP)
-        }
-        false => successor_in_directory(&config),
-    };
-    if let Some(id) = id {
-        if is_empty {
-            tracing::warn!(
-                configured = config.id,
-                id,
-                "this node has a new id, because its earlier data is gone"
-            );
-        }
-        config.id = id;
-        config.join = others;
-        config.initial_cluster.clear();
+    if !is_empty {
+        return Ok(keep_id(config));
     }
-    Ok(config)
+    let Some(spent) = member_at_own_address(&config, &others).await?.max(refused) else {
+        return Ok(config);
+    };
+    let id = config.id + (spent.saturating_sub(config.id) / ID_STEP + 1) * ID_STEP;
+    tracing::warn!(
+        configured = config.id,
+        id,
+        "this node has a new id, because its earlier data is gone"
+    );
+    Ok(with_id(config, id))
+}
+
+/// Returns the configuration with the id that an earlier start has taken. That needs no flag, because the operator may
+/// have gone back to the settings from before the replacement.
+pub(crate) fn keep_id(config: Config) -> Config {
+    match successor_in_directory(&config) {
+        Some(id) => with_id(config, id),
+        None => config,
+    }
+}
+
+fn with_id(mut config: Config, id: u64) -> Config {
+    config.join = other_urls(&config);
+    config.id = id;
+    config.initial_cluster.clear();
+    config
 }
 
 /// If the node stopped because it needs another id, writes a marker file and adds advice to the error.

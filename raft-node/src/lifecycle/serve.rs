@@ -102,7 +102,7 @@ pub async fn run_with(
     let run = async {
         let chosen = match joining {
             JoinMode::AtOwnAddress => self_replacement::choose_id(config.clone()).await?,
-            _ => config.clone(),
+            _ => self_replacement::keep_id(config.clone()),
         };
         if let Some(keys) = &keys {
             renewal::prepare(&chosen, keys).await?;
@@ -113,6 +113,8 @@ pub async fn run_with(
             },
             // Under its configured id, a node with --join replaces nobody unless an operator asks for that.
             JoinMode::AtOwnAddress if chosen.id == config.id && !config.join.is_empty() => JoinMode::Added,
+            // The node may have been stopped before it had replaced its predecessor.
+            JoinMode::Added if chosen.id != config.id => JoinMode::AtOwnAddress,
             joining => joining,
         };
         Box::pin(run_as(joining, chosen, options, restart.clone(), lines_dropped)).await

@@ -1,6 +1,7 @@
 //! `--replace-if-empty`: a node restarts with the same settings and an empty directory, as a Kubernetes pod may.
 
-use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT};
+use nix::sys::signal::Signal;
+use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT, wait_ready};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
 
@@ -64,8 +65,14 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
     cluster.restart(3).unwrap();
     expect_voters(&cluster, [1, 3, 102]).await;
 
-    // A node that still has its data keeps its id.
+    // A node that still has its data keeps its id, also without the flag.
     cluster.terminate(2, WAIT_LIMIT).await.unwrap();
+    let former = cluster.node(2).process().without_arg("--replace-if-empty");
+    former.start().unwrap();
+    let url = cluster.node(2).url();
+    wait_ready(cluster.http(), &url, &former).await.unwrap();
+    former.signal(Signal::SIGTERM).unwrap();
+    former.wait_exit(WAIT_LIMIT).await.unwrap();
     cluster.restart(2).unwrap();
     cluster.wait_ready(&[2]).await.unwrap();
     expect_voters(&cluster, [1, 3, 102]).await;

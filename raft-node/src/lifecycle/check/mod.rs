@@ -29,8 +29,8 @@ pub struct Findings {
 pub fn run(config: &mut Config, options: &RunOptions, mut advice: Vec<String>) -> Findings {
     let quarantine = NodeDir::quarantine_in(&config.data_dir);
     advice.extend(quarantine.map(|it| format!("data-dir: the node is in quarantine, because {}", it.reason)));
+    config.id = successor_in_directory(config).unwrap_or(config.id);
     if options.replace_if_empty {
-        config.id = successor_in_directory(config).unwrap_or(config.id);
         advice.extend(new_id_warning(config, options.keys.as_ref()));
     }
     let mut findings = Findings::default();
