@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use quorate_cli::terminal::confirmation::Confirmation;
 use quorate_cli::terminal::exit::Failure;
-use quorate_cli::terminal::output::Output;
+use quorate_cli::terminal::output::{Output, escape_text};
 use quorate_cli::terminal::status_line::StatusLine;
 use quorate_client::Client;
 use quorate_client::wire::ClusterNode;
@@ -13,6 +13,7 @@ use quorate_state_machine::VERSION_MAX;
 use raft_node::backup::repository::format_ms;
 use raft_node::consensus::upgrade::HOLD_KEY;
 use raft_node::consensus::upgrade::delay::{DELAY_KEY, Delay, Running};
+use raft_node::lifecycle::self_replacement::may_have_replaced_itself;
 use serde::Serialize;
 use serde::de::IgnoredAny;
 use serde_json::json;
@@ -22,6 +23,8 @@ use super::root_data;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How long `finish` waits for the version. The leader waits five seconds for a read replica that does not answer.
 const RAISE_TIMEOUT: Duration = Duration::from_secs(30);
+/// The cluster version of the first release that has `--replace-if-empty`.
+const FIRST_WITH_REPLACE_IF_EMPTY: u32 = 5;
 
 const HELP: &str = "\
 A new release may have a higher cluster version (the version of the data format and rules that all
@@ -63,6 +66,16 @@ struct State {
     held_until: Option<String>,
     delay_ms: u64,
     nodes: Vec<ClusterNode>,
+    /// Empty unless the nodes can go back.
+    replaced_nodes: Vec<ReplacedNode>,
+}
+
+/// A node whose id suggests that it has replaced itself. Its settings then still have its first id.
+#[derive(Debug, Serialize)]
+struct ReplacedNode {
+    id: u64,
+    /// The flags with which the release of the cluster's version starts it.
+    flags: String,
 }
 
 impl Upgrade {
@@ -139,13 +152,37 @@ impl State {
         let delay: Delay = root_data::read(client, DELAY_KEY).await?.unwrap_or_default();
         let cluster = client.cluster().await?;
         let until_ms = delay.until_ms(cluster.version).filter(|_| !has_hold);
-        Ok(Self {
+        let mut state = Self {
             version: cluster.version,
             held: has_hold || until_ms.is_some(),
             held_until: until_ms.map(|ms| format_ms(ms.max(raft_node::clock::wall_ms()))),
             delay_ms: delay.ms,
             nodes: cluster.nodes,
-        })
+            replaced_nodes: Vec::new(),
+        };
+        state.find_replaced_nodes();
+        Ok(state)
+    }
+
+    fn find_replaced_nodes(&mut self) {
+        if !self.held && self.obstacles().is_empty() {
+            return;
+        }
+        for node in self.nodes.iter().filter(|node| may_have_replaced_itself(node.id)) {
+            let others = self.nodes.iter().filter(|other| other.id != node.id);
+            let urls: Vec<_> = others.map(|other| other.client_url.as_str()).collect();
+            let flags = match self.version >= FIRST_WITH_REPLACE_IF_EMPTY {
+                true => "--replace-if-empty".to_owned(),
+                false => format!(
+                    "--id {} --advertise-client-url {} --advertise-peer-addr {} --join {}",
+                    node.id,
+                    node.client_url,
+                    node.peer_addr,
+                    urls.join(",")
+                ),
+            };
+            self.replaced_nodes.push(ReplacedNode { id: node.id, flags });
+        }
     }
 
     /// Returns the highest cluster version that the program of any node has.
@@ -203,7 +240,16 @@ impl State {
         let until = self.held_until.as_ref();
         let until = until.map(|time| format!(" until {time}")).unwrap_or_default();
         let waits: String = obstacles.iter().map(|it| format!("waiting: {it}\n")).collect();
-        format!("cluster version {}, {held}{until}\n{waits}{next}", self.version)
+        let instead = match self.version >= FIRST_WITH_REPLACE_IF_EMPTY {
+            true => "",
+            false => ", in place of its --id and --initial-cluster",
+        };
+        let advice = |ReplacedNode { id, flags }: &ReplacedNode| {
+            let flags = escape_text(flags);
+            format!("\nIf node {id} has replaced itself, its former program needs `{flags}` to start it{instead}.")
+        };
+        let advice: String = self.replaced_nodes.iter().map(advice).collect();
+        format!("cluster version {}, {held}{until}\n{waits}{next}{advice}", self.version)
     }
 }
 
@@ -214,6 +260,37 @@ fn runs_this_build(node: &ClusterNode) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_flags_with_which_a_replaced_node_goes_back_are_named() {
+        let described = |version: u32, held: bool| {
+            let node = |id: u64| {
+                let node = json!({"id": id, "client_url": format!("http://h{id}:1"), "peer_addr": format!("h{id}:2"),
+                                  "role": "voter", "state": "follower", "last_log": 0, "applied": 0, "lag": 0,
+                                  "version_max": VERSION_MAX});
+                serde_json::from_value(node).expect("a node")
+            };
+            let mut state = State {
+                version,
+                held,
+                nodes: [1, 3, 102].map(node).into(),
+                ..State::default()
+            };
+            state.find_replaced_nodes();
+            state.describe().lines().skip(2).collect::<String>()
+        };
+        assert_eq!(
+            described(5, true),
+            "If node 102 has replaced itself, its former program needs `--replace-if-empty` to start it."
+        );
+        assert_eq!(
+            described(4, true),
+            "If node 102 has replaced itself, its former program needs `--id 102 --advertise-client-url \
+             http://h102:1 --advertise-peer-addr h102:2 --join http://h1:1,http://h3:1` to start it, in place of its \
+             --id and --initial-cluster."
+        );
+        assert_eq!(described(VERSION_MAX, false), "", "there is no way back");
+    }
 
     #[test]
     fn what_an_upgrade_waits_for_is_named() {

@@ -113,6 +113,12 @@ pub fn successor_in_directory(config: &Config) -> Option<u64> {
     NodeDir::node_id_in(&config.data_dir).filter(|id| is_successor(config, *id))
 }
 
+/// Returns whether a node can get this id by replacing itself. An operator may also have chosen it.
+#[doc(hidden)]
+pub fn may_have_replaced_itself(id: u64) -> bool {
+    id > ID_STEP
+}
+
 fn is_successor(config: &Config, id: u64) -> bool {
     id > config.id && (id - config.id).is_multiple_of(ID_STEP)
 }
