@@ -16,14 +16,16 @@ mod serve;
 mod setup;
 mod upgrade;
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::parser::ValueSource;
-use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use quorate_cli::commands::{ClientCommand, ClusterCommand};
 use quorate_cli::global::{DEFAULT_TIMEOUT, Global, UNATTENDED_TIMEOUT, block_on, first_token};
 use quorate_cli::terminal::exit::{self, Failure};
 use quorate_cli::terminal::output::{Format, Output};
+use raft_node::lifecycle::file_owner::create_files_for_node_in;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -135,17 +137,30 @@ pub(crate) fn run() -> ExitCode {
     let has_endpoints = matches
         .as_ref()
         .is_ok_and(|it| it.value_source("endpoints") != Some(ValueSource::DefaultValue));
+    let node_dir = matches.as_ref().ok().and_then(node_directory).cloned();
     let mut cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(error) => return exit::usage(&error),
     };
     let output = Output::new(cli.global.output);
+    if let Some(Err(warning)) = node_dir.as_deref().map(create_files_for_node_in) {
+        output.warn("file_owner", &warning);
+    }
     if !has_endpoints && cli.command.calls_cluster() {
         setup::local::fill_in(&mut cli.global, &output);
     }
     match execute(cli, &output) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => failure.report(&output),
+    }
+}
+
+/// Returns the directory in which the command writes files that a node may need.
+fn node_directory(matches: &ArgMatches) -> Option<&PathBuf> {
+    match matches.subcommand()? {
+        ("init" | "join" | "cert", arguments) => arguments.get_one("dir"),
+        ("recover", arguments) => arguments.get_one("dirs"),
+        _ => None,
     }
 }
 

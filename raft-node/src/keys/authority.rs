@@ -5,7 +5,7 @@
 
 use std::fs::{self, OpenOptions};
 use std::io::Write;
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt, fchown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -223,6 +223,9 @@ pub fn write_for_group(file: &Path, content: &[u8], mode: u32, group: Option<u32
         if group.is_some() {
             fchown(&file_new, None, group)?;
             file_new.set_permissions(fs::Permissions::from_mode(mode | 0o040))?;
+        } else if let Ok(old) = fs::symlink_metadata(file) {
+            // The node must still be able to read a key that root has renewed. Only root may give a file away.
+            let _ = fchown(&file_new, Some(old.uid()), Some(old.gid()));
         }
         file_new.write_all(content)?;
         file_new.sync_all()?;

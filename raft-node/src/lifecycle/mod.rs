@@ -10,6 +10,8 @@ pub mod bootstrap_from_state;
 pub mod check;
 pub mod descriptors;
 mod encryption;
+#[doc(hidden)]
+pub mod file_owner;
 mod gauges;
 pub(crate) mod join;
 #[doc(hidden)]

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use quorate_cli::terminal::exit::Failure;
 
+use super::file_owner::create_files_for_node;
 use super::logging::Logging;
 use super::serve::{RunOptions, run_with};
 use crate::config::Config;
@@ -20,6 +21,10 @@ pub fn run(
     worker_threads: Option<u8>,
     token_file: Option<PathBuf>,
 ) -> Result<(), Failure> {
+    let keys_dir = options.keys.as_ref().map(|keys| keys.dir.as_path());
+    if let Err(warning) = create_files_for_node(&config.data_dir, keys_dir) {
+        tracing::warn!("{warning}");
+    }
     if let Some((path, root)) = token_file.zip(config.accounts.root_token.clone()) {
         root_token::watch_file(path, root).map_err(Failure::local)?;
     }

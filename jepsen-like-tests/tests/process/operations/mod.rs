@@ -1,5 +1,6 @@
 //! Tests what operators set up around a node: the audit, TLS, containers and log collectors.
 
+mod as_root;
 mod audit;
 mod blocked_log_output;
 mod links;
