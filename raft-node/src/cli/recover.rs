@@ -15,7 +15,6 @@ use raft_node::backup::repository::timeline::Until;
 use raft_node::backup::restore::choice::Choice;
 use raft_node::backup::restore::data_dir::{chown_to_dir_owner, cluster_start_us};
 use raft_node::backup::restore::source::{Erased, Source};
-use raft_node::lifecycle::bootstrap_from_state::begin_new_epoch;
 use raft_node::lifecycle::recovery::{Survivor, recover};
 use serde::Serialize;
 
@@ -66,7 +65,7 @@ pub(crate) struct Recover {
     /// Take the data from the scheduled backups at this place, and only the latest writes from the nodes' logs
     #[arg(long, value_name = "PLACE")]
     backup: Option<String>,
-    /// The file with the key of those backups
+    /// The file with the key of those backups [default: the key of this machine's node]
     #[arg(long, env = "QUORATE_BACKUP_KEY_FILE", value_name = "FILE")]
     key_file: Option<PathBuf>,
 }
@@ -124,13 +123,12 @@ impl Recover {
         }
         let source = match &self.backup {
             Some(place) => {
-                let (destination, key) = backup::open(place, self.key_file.as_deref(), output)?;
                 let choice = Choice {
                     backup: None,
                     until: Some(Until::Readable),
                     cluster: Some(cluster_id_in(&self.dirs[0]).map_err(Failure::Local)?),
                 };
-                Some(Box::pin(Source::choose(&destination, key.as_ref(), &choice, begin_new_epoch)).await?)
+                Some(Box::pin(backup::find(place, self.key_file.as_deref(), &choice, output)).await?)
             }
             None => None,
         };

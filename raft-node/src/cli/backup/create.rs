@@ -1,6 +1,7 @@
 //! `quorate backup create`: makes one backup, or one at each interval.
 
 use std::path::PathBuf;
+use std::sync::Once;
 use std::time::Duration;
 
 use quorate_cli::terminal::exit::Failure;
@@ -11,6 +12,7 @@ use raft_node::lifecycle::bootstrap_from_state::begin_new_epoch;
 
 use super::{DestinationArgs, open, parse_interval};
 use crate::cli::interrupt::or_interrupted;
+use crate::cli::setup::local;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Create {
@@ -46,6 +48,7 @@ impl Create {
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let (destination, key) = open(&self.stored.place, self.stored.key_file.as_deref(), output)?;
         destination.check_outside_data_dirs().await?;
+        let is_plain = key.is_none();
         let schedule = self.every.or(self.scheduled);
         let maker = BackupCreator {
             schedule: schedule.map(|every| (self.stored.place.clone(), every)),
@@ -58,16 +61,23 @@ impl Create {
             work_dir: self.work_dir.unwrap_or_else(std::env::temp_dir),
             deduplicates: self.deduplicate,
         };
+        let warned = Once::new();
+        let print = |made| {
+            if is_plain {
+                warned.call_once(|| warn_of_plain_text(output));
+            }
+            print(made, output)
+        };
         // Keep making backups even if the output cannot be written.
         let report = |made: Result<BackupSummary, Failure>| {
-            if let Err(failure) = made.and_then(|made| print(made, output)) {
+            if let Err(failure) = made.and_then(print) {
                 let _ = failure.report(output);
             }
         };
         let run = Box::pin(async {
             match self.every {
                 Some(every) => maker.create_every(every, report, output).await,
-                None => print(maker.create(output).await?, output),
+                None => print(maker.create(output).await?),
             }
         });
         match self.keep {
@@ -75,6 +85,15 @@ impl Create {
             None => run.await,
         }
     }
+}
+
+fn warn_of_plain_text(output: &Output) {
+    let file = local::backup_key_file().map_or("FILE".to_owned(), |file| file.display().to_string());
+    let text = format!(
+        "the backup is not encrypted, and holds all messages, password hashes and secrets. To encrypt backups, add \
+         --key-file {file}"
+    );
+    output.warn("not_encrypted", &text);
 }
 
 /// Prints the summary. Returns an error if a step after the backup failed.

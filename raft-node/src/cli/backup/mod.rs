@@ -18,12 +18,14 @@ use quorate_client::Client;
 use quorate_names::duration::{self, DAY, SECOND};
 use raft_node::backup::cipher::Key;
 use raft_node::backup::destination::Destination;
+use raft_node::backup::restore::choice::Choice;
 use raft_node::backup::restore::source::Source;
 use raft_node::backup::single::folder;
 use raft_node::lifecycle::bootstrap_from_state::begin_new_epoch;
 
 use self::choice::ChoiceArgs;
 pub(super) use self::restore::next_steps;
+use super::setup::local;
 
 const EXAMPLES: &str = "\
 PLACE is where the backups are stored: a directory, or s3://BUCKET/PREFIX. For a bucket, set
@@ -39,6 +41,7 @@ Examples:
   quorate backup create /backup --keep 7 --scheduled 1d      # from cron, once a day
   quorate backup verify /backup                        # check the newest backup for damage
 
+On a machine of `quorate init` or `join`, the commands that read backups use the node's key.
 To create a key for --key-file: (umask 077; openssl rand -hex 32 > /etc/quorate/backup-key)
 
 Keep a copy of the key elsewhere. Without it, the backups cannot be read.";
@@ -102,15 +105,15 @@ pub(crate) enum Backup {
 struct DestinationArgs {
     /// Where the backups are stored: a directory, or s3://BUCKET/PREFIX
     place: String,
-    /// The file with the key that encrypts and decrypts the backups: 64 hexadecimal digits
+    /// The file with the key that encrypts and decrypts the backups: 64 hexadecimal digits. On a machine of `quorate
+    /// init` or `join`, the node's key is the default for reading. `backup create` encrypts only with this option
     #[arg(long, env = "QUORATE_BACKUP_KEY_FILE", value_name = "FILE")]
     key_file: Option<PathBuf>,
 }
 
 impl DestinationArgs {
     async fn choose(&self, choice: ChoiceArgs, output: &Output) -> Result<Source, Failure> {
-        let (destination, key) = open(&self.place, self.key_file.as_deref(), output)?;
-        let source = Source::choose(&destination, key.as_ref(), &choice.into(), begin_new_epoch).await;
+        let source = find(&self.place, self.key_file.as_deref(), &choice.into(), output).await;
         source.map_err(|failure| self.explain_not_found(failure))
     }
 
@@ -148,6 +151,32 @@ pub(super) fn open(
 ) -> Result<(Arc<Destination>, Option<Key>), Failure> {
     let key = key_file.map(|path| Key::read("--key-file", path)).transpose()?;
     Ok((Arc::new(Destination::parse(place, output)?), key))
+}
+
+/// Finds a backup to read. Without `key_file`, it is opened with the key of this machine's node, or else with none.
+pub(super) async fn find(
+    place: &str,
+    key_file: Option<&Path>,
+    choice: &Choice,
+    output: &Output,
+) -> Result<Source, Failure> {
+    let with = async |key_file: Option<&Path>| {
+        let (destination, key) = open(place, key_file, output)?;
+        Box::pin(Source::choose(&destination, key.as_ref(), choice, begin_new_epoch)).await
+    };
+    let Some(own) = key_file.is_none().then(local::backup_key_file).flatten() else {
+        return with(key_file).await;
+    };
+    match with(Some(&own)).await {
+        // A backup that is not encrypted is refused with a key.
+        Err(Failure::Usage(why)) => with(None).await.map_err(|failure| match failure {
+            Failure::Usage(other) if other != why => {
+                Failure::Usage(why).with_hint(format!("the default of --key-file is {} here", own.display()))
+            }
+            failure => failure,
+        }),
+        found => found,
+    }
 }
 
 /// Parses the interval between backups.

@@ -56,10 +56,20 @@ impl LocalNode {
     }
 }
 
+/// Returns the file with the backup key of this machine's node, if there is one and this user can read its settings.
+pub(crate) fn backup_key_file() -> Option<PathBuf> {
+    let (settings, _) = read_file(&config_file()).ok()?;
+    settings.run_options().ok()?.backup_key_file
+}
+
+fn config_file() -> PathBuf {
+    std::env::var_os("QUORATE_CONFIG").map_or_else(|| SYSTEM_CONFIG.into(), PathBuf::from)
+}
+
 /// Points a command at this machine's node, if there is one. Call it only if no endpoints were given, so that root's
 /// token goes to no other cluster.
 pub(crate) fn fill_in(global: &mut Global, output: &Output) {
-    let file = std::env::var_os("QUORATE_CONFIG").map_or_else(|| SYSTEM_CONFIG.into(), PathBuf::from);
+    let file = config_file();
     let node = match LocalNode::read(&file) {
         Ok(Some(node)) => node,
         Err(failure) if file.exists() && (Path::new(SYSTEM_KEYS).exists() || file.with_file_name("keys").exists()) => {
