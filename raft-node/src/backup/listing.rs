@@ -38,6 +38,12 @@ pub struct Scheduled {
     #[serde(skip)]
     origin: String,
     pub key_id: String,
+    /// Set if the cluster was restored, and has taken over the place from others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub succeeds: Option<Predecessors>,
+    /// When a proof or `backup verify` found damage, if no new base has passed a proof since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub damage_found_at: Option<String>,
     /// Oldest first. The log has a gap between two spans.
     pub restorable: Vec<Span>,
     pub bases: Vec<ListedBase>,
@@ -46,6 +52,12 @@ pub struct Scheduled {
     /// Set while the uploaded files are behind the log.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub files_until: Option<String>,
+}
+
+#[derive(Debug, Serialize)]
+pub struct Predecessors {
+    pub cluster_ids: Vec<String>,
+    pub since: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -75,6 +87,11 @@ impl Scheduled {
             proven_at: base.proven_ms.map(format_ms),
         };
         Ok(Self {
+            succeeds: repository.succession().await?.map(|it| Predecessors {
+                cluster_ids: it.predecessors.into_keys().collect(),
+                since: format_ms(it.since_ms),
+            }),
+            damage_found_at: repository.damage().await?.into_iter().min().map(format_ms),
             cluster_id: repository.identity.cluster_id,
             origin: repository.identity.origin,
             key_id: repository.identity.key_id,

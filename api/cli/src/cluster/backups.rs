@@ -9,17 +9,24 @@ use crate::terminal::output::escape_text;
 
 /// Backups that keep up are younger than this, although an idle cluster records its time only every 10 s.
 const USUAL_AGE_MS_MAX: u64 = 30_000;
+/// In a bucket, it does so only every two minutes.
+const USUAL_AGE_IN_BUCKET_MS_MAX: u64 = 140_000;
+const PAUSED: &str = "paused since this cluster was restored. Unless it is a trial, `quorate backup schedule` goes on";
 
 /// Returns the line that says what can be restored, and one for each problem.
 pub(super) fn summary(schedule: &BackupSchedule) -> String {
     let state = match schedule.restorable_until.as_ref().zip(schedule.restorable_age_ms) {
-        _ if schedule.paused => "paused since this cluster was restored; `quorate backup schedule` goes on".to_owned(),
+        _ if schedule.paused => PAUSED.to_owned(),
         Some((until, age_ms)) => format!("restorable until {until}, {} ago", age(age_ms / 1000)),
         None => format!("nothing is known to be restorable; scheduled since {}", schedule.since),
     };
     let problems = schedule.problems.iter();
     let problems = problems.map(|it| format!("node {} fails at the {}: {}", it.node, it.step, it.detail));
-    let is_late = schedule.restorable_age_ms > Some(USUAL_AGE_MS_MAX);
+    let usual_ms = match schedule.place.starts_with("s3://") {
+        true => USUAL_AGE_IN_BUCKET_MS_MAX,
+        false => USUAL_AGE_MS_MAX,
+    };
+    let is_late = schedule.restorable_age_ms > Some(usual_ms);
     let is_copying = is_late && !schedule.paused && schedule.problems.is_empty();
     let copying = schedule.node.filter(|_| is_copying);
     let copying = copying.map(|id| format!("node {id} has not yet copied all files and writes of the time since then"));

@@ -27,6 +27,7 @@ impl Destination {
 
     /// Like [`Self::parse`], for a node. Its requests fail early, so that another node can take over.
     pub(crate) fn of_node(text: &str) -> Result<Self, Failure> {
+        quorate_service::trial::check().map_err(Failure::conflict)?;
         Self::parse_for(text, None)
     }
 

@@ -4,8 +4,9 @@
 //! | path | holds | module |
 //! |---|---|---|
 //! | `cluster.json` | whose folder this is | here |
+//! | `predecessors.json` | the clusters from which a restored one has taken over | `succession` |
 //! | `heads/` | the time up to which the log and `erased/` are complete, also if nobody writes | here |
-//! | `bases/` | for each base, the list of its contents; a mark for each proof | `base` |
+//! | `bases/` | for each base, the list of its contents; a mark for each proof, and for damage | `base`, `damage` |
 //! | `log/` | the committed entries, in segments | `segment` |
 //! | `contents/` | the tables of the bases and the uploaded files, each stored once | `contents` |
 //! | `uploads/` | a mark for each file that was uploaded after a base | `contents` |
@@ -16,12 +17,14 @@
 
 pub(crate) mod base;
 pub(crate) mod contents;
+mod damage;
 pub(crate) mod deletions;
 pub(crate) mod erasures;
 pub(crate) mod relatives;
 pub(crate) mod replay;
 pub(crate) mod restore;
 pub(crate) mod segment;
+pub(crate) mod succession;
 pub mod timeline;
 
 use std::sync::Arc;
@@ -85,6 +88,9 @@ pub(crate) struct Head {
     /// Whether the policy has `strict_deletion`, so that a restore knows it without building the newest state.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) strict_deletion: bool,
+    /// Set while the next head comes later than usual, so that a restored cluster waits for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) next_within_ms: Option<u32>,
 }
 
 #[derive(Clone)]
@@ -288,7 +294,7 @@ fn numbers<const N: usize>(name: &str) -> Option<[u64; N]> {
     numbers?.try_into().ok()
 }
 
-pub(crate) fn is_damage(failure: &Failure) -> bool {
+pub fn is_damage(failure: &Failure) -> bool {
     match failure {
         Failure::WithHint { failure, .. } => is_damage(failure),
         failure => matches!(failure, Failure::Detected(_, "damaged", _)),

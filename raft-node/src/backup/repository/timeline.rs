@@ -206,6 +206,7 @@ mod tests {
                 lagging_uploads_ms: None,
                 erased: 0,
                 strict_deletion: false,
+                next_within_ms: None,
             }),
         }
     }

@@ -10,6 +10,10 @@ use super::contents::{ExtractTo, FileCounts};
 use super::source::{Kind, Source};
 use super::{now_us, private_dir};
 use crate::backup::repository::format_ms;
+use crate::backup::requests::Damage;
+
+/// A longer description of damage is cut.
+const REASON_CHARS_MAX: usize = 500;
 
 #[derive(Debug, Serialize)]
 pub struct Verified {
@@ -21,6 +25,9 @@ pub struct Verified {
     encrypted: bool,
     #[serde(flatten)]
     pub contents: FileCounts,
+    /// Set if the restore needed an earlier base, because the closest one is damaged.
+    #[serde(skip)]
+    pub damaged_base: Option<String>,
 }
 
 /// Takes the steps of a restore below `work_dir`. Uploaded files are only read, and only `with_files`.
@@ -43,10 +50,11 @@ pub async fn prove(source: &Source, work_dir: &Path, with_files: bool, output: &
         )));
     }
     drop((built, work));
-    let folder = match &source.kind {
-        Kind::Single(folder) => Some(folder),
-        Kind::Scheduled(..) => None,
+    let (folder, closest) = match &source.kind {
+        Kind::Single(folder) => (Some(folder), None),
+        Kind::Scheduled(_, timeline, until) => (None, timeline.chains_to(*until).next().map(|chain| chain.base)),
     };
+    let skipped = closest.filter(|_| closest != base);
     Ok(Verified {
         backup: source.name().to_owned(),
         taken_at: format_ms(at_ms),
@@ -54,5 +62,20 @@ pub async fn prove(source: &Source, work_dir: &Path, with_files: bool, output: &
         bytes,
         encrypted: folder.is_none_or(|folder| folder.manifest.encryption.is_some()),
         contents: source.read_files(base, wanted, ExtractTo::Nowhere).await?,
+        damaged_base: skipped.map(|base| format!("the base of {} is damaged", format_ms(base.taken_ms))),
     })
+}
+
+/// Marks damage in scheduled backups at their place, where their cluster finds it. Returns `None` for a single backup.
+pub async fn mark_damage(source: &Source, reason: &str) -> Option<(Damage, Result<(), Failure>)> {
+    let Kind::Scheduled(repository, ..) = &source.kind else {
+        return None;
+    };
+    let damage = Damage {
+        cluster_id: repository.identity.cluster_id.clone(),
+        found_ms: now_us() / 1000,
+        reason: reason.chars().take(REASON_CHARS_MAX).collect(),
+    };
+    let marked = repository.put_damage(damage.found_ms).await;
+    Some((damage, marked))
 }

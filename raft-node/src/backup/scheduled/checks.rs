@@ -20,6 +20,8 @@ use crate::peers::backups::{BackupReply, BackupRequest};
 
 /// How long a node has for each step of checking a new place.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(4);
+/// How long a restored cluster has for reading which other clusters write to the place.
+const SUCCESSION_TIMEOUT: Duration = Duration::from_secs(10);
 /// The files with which a new place is tried, in a temporary folder.
 const PROBE_FILES: [&str; 4] = ["a1", "b1", "c1", "d1"];
 /// How old a head may look to another node, because a network file system caches files.
@@ -50,15 +52,20 @@ impl<S: StateStore> Scheduled<S> {
     }
 
     pub(super) async fn check_repository(&self, repository: &Repository, schedule: &Schedule) -> Result<(), Failure> {
+        self.check_key(repository, schedule)?;
+        if !repository.exists().await? {
+            return Err(repository.missing());
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_key(&self, repository: &Repository, schedule: &Schedule) -> Result<(), Failure> {
         let (found, wanted) = (self.backup_key()?.id(), &schedule.key_id);
         if found != *wanted || repository.identity.key_id != *wanted {
             return Err(Failure::conflict(format!(
                 "the key has changed: --backup-key-file has key {found}, and the backups have key {wanted}. Put the \
                  old key back, or give all nodes the new one and run `quorate backup schedule` again"
             )));
-        }
-        if !repository.exists().await? {
-            return Err(repository.missing());
         }
         Ok(())
     }
@@ -85,6 +92,8 @@ impl<S: StateStore> Scheduled<S> {
         let key = self.backup_key().map_err(own)?;
         let repository = self.repository_at(&plan.place, origin, key).map_err(own)?;
         let (destination, Identity { key_id, cluster_id, .. }) = (&repository.destination, repository.identity.clone());
+        let succession = Box::pin(self.prepare_succession(&repository, &plan.place));
+        let succession = within(SUCCESSION_TIMEOUT, succession).await.map_err(own)?;
         let probe = format!("quorate-probe-{}", uuid::Uuid::new_v4().simple());
         let write = async {
             destination.check_outside_data_dirs().await?;
@@ -104,8 +113,8 @@ impl<S: StateStore> Scheduled<S> {
                 key_id: key_id.clone(),
                 probe: probe.clone(),
             };
-            let within = CHECK_TIMEOUT + self.consensus.poll_timeout();
-            async move { (id, self.ask_backups(id, request, within).await) }
+            let limit = CHECK_TIMEOUT + self.consensus.poll_timeout();
+            async move { (id, self.ask_backups(id, request, limit).await) }
         };
         let answers = join_all(self.consensus.voters().into_iter().map(check)).await;
         // A bucket with Object Lock may refuse this. The step that removes old backups reports that.
@@ -114,6 +123,9 @@ impl<S: StateStore> Scheduled<S> {
             if let Some(BackupReply::Checked(Err(why))) = answer {
                 return Err(named(id, &why));
             }
+        }
+        if let Some(succession) = &succession {
+            in_time(repository.put_succession(succession)).await.map_err(own)?;
         }
         in_time(repository.create()).await.map_err(own)?;
         Ok(ScheduleBackups {
@@ -149,6 +161,10 @@ impl<S: StateStore> Scheduled<S> {
 }
 
 async fn in_time(check: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
-    let silent = |_| Failure::unavailable(format!("it did not respond within {} s", CHECK_TIMEOUT.as_secs()));
-    timeout(CHECK_TIMEOUT, Box::pin(check)).await.map_err(silent)?
+    within(CHECK_TIMEOUT, Box::pin(check)).await
+}
+
+async fn within<T>(limit: Duration, check: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let silent = |_| Failure::unavailable(format!("it did not respond within {} s", limit.as_secs()));
+    timeout(limit, check).await.map_err(silent)?
 }

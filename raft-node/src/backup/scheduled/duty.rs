@@ -12,6 +12,7 @@ use quorate_cli::terminal::exit::Failure;
 use quorate_state_machine::backups::{BackupsRow, ClaimBackups, Schedule};
 use tokio::time::{Instant, sleep};
 
+use super::idle::every;
 use super::metrics::ScheduleGauges;
 use super::worker::{Node, Worker};
 use crate::backup::repository::Repository;
@@ -101,11 +102,17 @@ impl Node {
         let is_voter = || consensus.voters().contains(&consensus.book.id);
         let check_place = async {
             let (mut repository, mut checked_at) = (None::<Repository>, None::<Instant>);
+            let mut requested_at = Instant::now();
             loop {
                 let is_failing = scheduled.status().problems.contains_key(&Step::Place);
                 let pause = if is_failing { TAKE_OVER_AFTER } else { CHECK_EVERY };
                 if is_voter() && checked_at.is_none_or(|at| at.elapsed() >= pause) {
+                    let is_due = scheduled.is_due(schedule, requested_at, Duration::ZERO, every::CHECK_BY_OTHER_VOTERS);
                     let checked = async {
+                        if let Some(opened) = repository.as_ref().filter(|_| !is_due && !is_failing) {
+                            return scheduled.check_key(opened, schedule);
+                        }
+                        requested_at = Instant::now();
                         let opened = match repository.take() {
                             Some(opened) => scheduled.check_repository(&opened, schedule).await.map(|()| opened)?,
                             None => scheduled.open_repository(row, schedule).await?,

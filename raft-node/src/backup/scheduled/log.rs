@@ -8,6 +8,7 @@ use quorate_cli::terminal::exit::Failure;
 use quorate_storage::hold_points::HoldPoint;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::idle::every;
 use super::worker::{Worker, lacks_next_entries};
 use crate::backup::repository::segment::{Entry, Segment};
 use crate::peers::backups::Step;
@@ -45,18 +46,22 @@ impl Worker<'_> {
 
     /// Ends if a segment after the newest base has gone from the place. The next worker copies those entries again.
     pub(super) async fn keep_checking_log(&self) -> Result<Infallible, Failure> {
-        let mut pause = CHECK_EVERY;
+        let (scheduled, mut pause) = (&self.node.scheduled, CHECK_EVERY);
         loop {
-            sleep(pause).await;
+            let checked_at = Instant::now();
+            while !scheduled.is_due(self.schedule, checked_at, pause, every::CHECK_OF_LOG) {
+                sleep(INTERVAL).await;
+            }
             HoldPoint::BackupCheckDue.reach().await;
-            let (began, copied) = (Instant::now(), *self.copied.borrow());
             // The other tasks report a place that cannot be listed.
+            drop(self.read_findings().await);
+            let (began, copied) = (Instant::now(), *self.copied.borrow());
             if let Ok(timeline) = self.repository.recent_timeline().await
                 && let Some(chain) = timeline.newest()
                 && copied.has_base
                 && chain.last_index + 1 < copied.next
             {
-                self.node.scheduled.status().progress.restorable_ms = Some(chain.end_ms);
+                scheduled.status().progress.restorable_ms = Some(chain.end_ms);
                 let entry = chain.last_index + 1;
                 return Err(Failure::damaged(format!(
                     "entry {entry} of the log has gone from the place"

@@ -34,24 +34,25 @@ const LOG_WAIT_MAX: Duration = Duration::from_secs(60);
 const RECENT_BYTES_MIN: u64 = 64 << 20;
 
 impl Worker<'_> {
-    pub(super) async fn make_base(&self) -> Result<Base, Failure> {
+    /// After damage, `reads_back` must be set. The base then reads all that it shares with earlier ones.
+    pub(super) async fn make_base(&self, reads_back: bool) -> Result<Base, Failure> {
         let began = Instant::now();
         if self.may_hold_erased_users().await? && !self.rewrite_state().await? {
             tracing::warn!("there is no space to rewrite the state, so this base may hold data of erased users");
         }
-        let (mut stored, damaged) = (self.repository.stored_parts().await?, self.damaged().clone());
+        let (mut stored, mut damaged) = (self.repository.stored_parts().await?, self.damaged().clone());
         stored.retain(|part| !damaged.contains(&part.name));
         let is_in = |parts: &HashSet<Part>, content| self.repository.parts_of(content).all(|it| parts.contains(&it));
-        let sizes = |manifest: &Manifest| {
+        let sizes = |manifest: &Manifest, stored: &HashSet<Part>| {
             let tables = manifest.files.iter().map(|(_, content)| *content);
-            let new = tables.clone().filter(|content| !is_in(&stored, *content));
+            let new = tables.clone().filter(|content| !is_in(stored, *content));
             let bytes: u64 = tables.map(|it| it.bytes).sum();
             (bytes, new.map(|it| it.bytes).sum::<u64>())
         };
 
         let (mut dir, mut base, mut manifest) = self.take_checkpoint().await?;
         // The store would soon compact its recent tables, and the next base would copy most of the state once more.
-        let ((bytes, new_bytes), recent) = (sizes(&manifest), self.consensus.state.recent_table_bytes());
+        let ((bytes, new_bytes), recent) = (sizes(&manifest, &stored), self.consensus.state.recent_table_bytes());
         if new_bytes > bytes / 2 && recent > RECENT_BYTES_MIN.max(bytes / 10) {
             drop(dir);
             self.rewrite_state().await?;
@@ -63,7 +64,14 @@ impl Worker<'_> {
             return Err(Failure::unavailable(why.to_owned()));
         }
 
-        let (bytes, new_bytes) = sizes(&manifest);
+        if reads_back {
+            let all = manifest.files.iter().map(|it| &it.1).chain(&manifest.uploads);
+            let shared = block_in_place(|| all.copied().filter(|content| is_in(&stored, *content)).collect());
+            self.find_damaged(shared).await?;
+            damaged = self.damaged().clone();
+            stored.retain(|part| !damaged.contains(&part.name));
+        }
+        let (bytes, new_bytes) = sizes(&manifest, &stored);
         let mut tables = manifest.files.clone();
         tables.retain(|(_, content)| !is_in(&stored, *content));
         let copies = stream::iter(tables).map(|(name, content)| {

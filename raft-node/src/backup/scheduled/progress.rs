@@ -9,6 +9,8 @@ use quorate_client::secret::redact;
 use quorate_state_machine::Revision;
 use quorate_storage::state::StateStore;
 
+use super::idle::LastChange;
+use super::succession::Sightings;
 use crate::backup::checkpoints::Backups;
 use crate::consensus::Consensus;
 use crate::peers::backups::{Status, Step};
@@ -38,6 +40,8 @@ pub(crate) struct Scheduled<S: StateStore> {
     /// The locks are held only for a look-up, never across an await.
     status: Mutex<Status>,
     copied_files: Mutex<CopiedFiles>,
+    last_change: Mutex<LastChange>,
+    sightings: Mutex<Sightings>,
 }
 
 impl<S: StateStore> Scheduled<S> {
@@ -48,6 +52,8 @@ impl<S: StateStore> Scheduled<S> {
             single,
             status: Mutex::default(),
             copied_files: Mutex::default(),
+            last_change: Mutex::default(),
+            sightings: Mutex::default(),
         }
     }
 
@@ -57,6 +63,14 @@ impl<S: StateStore> Scheduled<S> {
 
     pub(super) fn copied_files(&self) -> MutexGuard<'_, CopiedFiles> {
         self.copied_files.lock().expect("no panic while the lock is held")
+    }
+
+    pub(super) fn last_change(&self) -> MutexGuard<'_, LastChange> {
+        self.last_change.lock().expect("no panic while the lock is held")
+    }
+
+    pub(super) fn sightings(&self) -> MutexGuard<'_, Sightings> {
+        self.sightings.lock().expect("no panic while the lock is held")
     }
 
     /// Records how a step has ended, and logs a change. Returns whether it has succeeded.

@@ -20,6 +20,8 @@ use crate::backup::repository::{blocking, is_damage};
 const EVERY_MS_MAX: u64 = 24 * 3_600_000;
 /// A proof reads at least this much of the uploaded files, and else as much as it needs for the state.
 const UPLOAD_BYTES_MIN: u64 = 1 << 30;
+/// An idle cluster reads at most this many parts of uploaded files from a bucket, or else one file.
+const IDLE_UPLOAD_PARTS_MAX: usize = 200;
 /// How often a snapshot of the state is attempted between two writes.
 const SNAPSHOT_ATTEMPTS: usize = 10_000;
 
@@ -100,9 +102,11 @@ impl Worker<'_> {
     /// Reads about `bytes_max` of the uploaded files, in random order.
     async fn check_uploads(&self, mut uploads: Vec<Content>, bytes_max: u64) -> Result<(), Failure> {
         block_in_place(|| uploads.shuffle(&mut rand::rng()));
-        let (mut bytes, mut result) = (0, Ok(()));
+        let (mut bytes, mut parts, mut result) = (0, 0, Ok(()));
+        let spares_requests = self.node.scheduled.spares_requests(self.schedule);
         for content in uploads {
-            if bytes >= bytes_max {
+            parts += self.repository.parts_of(content).count();
+            if bytes >= bytes_max || spares_requests && bytes > 0 && parts > IDLE_UPLOAD_PARTS_MAX {
                 break;
             }
             // A small file costs a request.

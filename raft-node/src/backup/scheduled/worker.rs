@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -17,6 +17,7 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
+use super::damage::Findings;
 use super::progress::Scheduled;
 use crate::backup::repository::contents::Name;
 use crate::backup::repository::segment::Entry;
@@ -120,6 +121,10 @@ pub(super) struct Worker<'a> {
     pub(super) spared: Mutex<Option<HashSet<Name>>>,
     /// The contents that a proof has found damaged. The lock is never held across an await.
     damaged: std::sync::Mutex<HashSet<Name>>,
+    /// The lock is never held across an await.
+    findings: std::sync::Mutex<Findings>,
+    /// Set when damage is found, which may be a lost mark of an erased user.
+    pub(super) may_lack_erased: AtomicBool,
 }
 
 impl<'a> Worker<'a> {
@@ -163,7 +168,8 @@ impl<'a> Worker<'a> {
                 .as_ref()
                 .map_or((0, 0), |chain| (chain.complete_ms, chain.last_index)),
         };
-        Ok(Self {
+        node.scheduled.end_idle_time();
+        let worker = Self {
             node,
             consensus,
             schedule,
@@ -174,7 +180,11 @@ impl<'a> Worker<'a> {
             recorded_ms: AtomicU64::new(copied.complete_ms),
             spared: Mutex::default(),
             damaged: Default::default(),
-        })
+            findings: Default::default(),
+            may_lack_erased: AtomicBool::default(),
+        };
+        worker.read_findings().await?;
+        Ok(worker)
     }
 
     /// Works until this node cannot go on.
@@ -204,6 +214,10 @@ impl<'a> Worker<'a> {
     /// Returns the contents that the next base must store again.
     pub(super) fn damaged(&self) -> std::sync::MutexGuard<'_, HashSet<Name>> {
         self.damaged.lock().expect("no panic while the lock is held")
+    }
+
+    pub(super) fn findings(&self) -> std::sync::MutexGuard<'_, Findings> {
+        self.findings.lock().expect("no panic while the lock is held")
     }
 
     /// Returns a new path for temporary data. A start of the node removes it, and an erasure waits until it is gone.

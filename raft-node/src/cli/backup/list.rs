@@ -69,6 +69,15 @@ fn describe(scheduled: &Scheduled) -> String {
     if let Some(time) = &scheduled.files_until {
         lines.push(format!("  files that were uploaded after {time} may not be copied yet"));
     }
+    if let Some(earlier) = &scheduled.succeeds {
+        let ids = escape_text(&earlier.cluster_ids.join(", "));
+        lines.push(format!("  took over from cluster {ids} at {}", earlier.since));
+    }
+    if let Some(time) = &scheduled.damage_found_at {
+        lines.push(format!(
+            "  damage was found at {time}, and no new base has passed a proof"
+        ));
+    }
     let proofs = scheduled.bases.iter().filter_map(|base| base.proven_at.as_deref());
     let proven = proofs.max().unwrap_or("none");
     lines.push(format!("  bases: {}; last proof: {proven}", scheduled.bases.len()));

@@ -3,6 +3,7 @@
 mod choice;
 mod create;
 mod list;
+mod now;
 mod restore;
 mod schedule;
 mod verify;
@@ -34,6 +35,7 @@ Amazon's, also set AWS_ENDPOINT_URL.
 
 Examples:
   quorate backup schedule s3://backups/chat            # the cluster backs itself up from now on
+  quorate backup now                                   # store a full backup there, and test it
   quorate backup list s3://backups/chat                # which times can be restored
   quorate backup restore s3://backups/chat --key-file KEY --until latest --data-dir /var/lib/quorate
   quorate backup restore s3://backups/chat --key-file KEY --until 2026-01-31T13:04Z --room lobby
@@ -86,10 +88,14 @@ pub(crate) enum Backup {
     Schedule(schedule::Schedule),
     /// Show the schedule, and the age of the newest data that can be restored
     Status,
+    /// Make the cluster store a base (a full backup) now, and test it by restoring it
+    #[command(after_help = now::HELP)]
+    Now,
     /// Make one backup of a running cluster. If the backup is interrupted, run the command again to resume it
     #[command(after_help = CREATE_HELP)]
     Create(create::Create),
     /// Check a backup for damage by reading all of it and verifying its checksums
+    #[command(after_help = verify::HELP)]
     Verify(verify::Verify),
     /// List the backups in a directory or bucket, and the times that can be restored
     List(list::List),
@@ -135,8 +141,9 @@ impl Backup {
         match self {
             Backup::Schedule(schedule) => schedule.run(client, output).await,
             Backup::Status => schedule::show_status(client, output).await,
+            Backup::Now => Box::pin(now::run(client, output)).await,
             Backup::Create(create) => Box::pin(create.run(client, output)).await,
-            Backup::Verify(verify) => Box::pin(verify.run(output)).await,
+            Backup::Verify(verify) => Box::pin(verify.run(client, output)).await,
             Backup::List(list) => list.run(output).await,
             Backup::Restore(restore) => Box::pin(restore.run(client, output)).await,
             Backup::Unschedule(unschedule) => unschedule.run(client).await,

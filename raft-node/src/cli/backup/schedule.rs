@@ -9,16 +9,23 @@ use quorate_cli::terminal::status_line::StatusLine;
 use quorate_client::{Client, Error, wire};
 use quorate_names::duration::{self, DAY, SECOND};
 use raft_node::backup::newest::key_of;
+use raft_node::backup::requests::{TAKE_OVER_KEY, TakeOver, WATCHING};
+use serde_json::json;
 
 use super::parse_interval;
+use crate::cli::root_data;
 
 const EVERY_MS_DEFAULT: u64 = 6 * 3_600_000;
 const KEEP_MS_DEFAULT: u64 = 14 * 24 * 3_600_000;
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the nodes may fail at the first base before the command stops waiting.
-const FAILING_MAX: Duration = Duration::from_secs(30);
+pub(super) const FAILING_MAX: Duration = Duration::from_secs(30);
 /// The time-out of the request that makes all nodes check the place.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
+/// How often a restored cluster is asked whether its predecessor has stopped writing to the place.
+const WATCH_INTERVAL: Duration = Duration::from_secs(2);
+/// The watch of one node ends well within this time.
+const WATCH_MAX: Duration = Duration::from_mins(10);
 
 pub(super) const HELP: &str = "\
 One node copies the log of new writes to PLACE every two seconds. That node also stores a full
@@ -29,6 +36,9 @@ fails, another node takes over.
 The nodes write to PLACE themselves, so they need access to it. Start every node with
 --backup-key-file. For a bucket, set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION in each
 node's environment. For a store other than Amazon's, also set AWS_ENDPOINT_URL.
+
+A restored cluster writes to the place of its predecessor only when that one has stopped. If the
+predecessor wrote there in the last minutes, the command watches the place for up to 150 s.
 
 Examples:
   quorate backup schedule s3://backups/chat --every 6h --keep 14d
@@ -50,6 +60,10 @@ pub(crate) struct Schedule {
     /// Exit as soon as the schedule is stored, without waiting for the first base
     #[arg(long)]
     no_wait: bool,
+    /// Let a restored cluster write to PLACE although its predecessor may still write there. A user who is erased in
+    /// one of the two is then erased by every restore of the other, so never use this for a test
+    #[arg(long)]
+    take_over: bool,
 }
 
 fn parse_keep(text: &str) -> Result<Duration, String> {
@@ -73,8 +87,10 @@ impl Schedule {
         let (every_ms, keep_ms) = before.unwrap_or((EVERY_MS_DEFAULT, KEEP_MS_DEFAULT));
         new.every_ms = self.every.map_or(every_ms, |time| time.as_millis() as u64);
         new.keep_ms = self.keep.map_or(keep_ms, |time| time.as_millis() as u64);
-        let patient = client.with_times(CHECK_TIMEOUT.max(client.options().deadline), CHECK_TIMEOUT);
-        patient.schedule_backups(&new).await?;
+        match self.take_over {
+            true => take_over(&client, &new, output).await?,
+            false => set_schedule(&client, &new, output).await?,
+        }
         let (mut status, mut well_at) = (StatusLine::new(output.format()), Instant::now());
         loop {
             let backups = match client.backups().await {
@@ -100,6 +116,39 @@ impl Schedule {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
+}
+
+/// Stores a schedule. In a restored cluster, it first waits until the node knows whether the predecessor has stopped.
+pub(in crate::cli) async fn set_schedule(
+    client: &Client,
+    new: &wire::NewBackupSchedule,
+    output: &Output,
+) -> Result<(), Failure> {
+    let patient = client.with_times(CHECK_TIMEOUT.max(client.options().deadline), CHECK_TIMEOUT);
+    let (mut status, began) = (StatusLine::new(output.format()), Instant::now());
+    loop {
+        match patient.schedule_backups(new).await {
+            Err(Error::Refused(problem)) if problem.detail.contains(WATCHING) && began.elapsed() < WATCH_MAX => {
+                let (_, state) = problem.detail.rsplit_once(": ").unwrap_or(("", &problem.detail));
+                status.report(state);
+            }
+            ended => return Ok(ended?),
+        }
+        tokio::time::sleep(WATCH_INTERVAL).await;
+    }
+}
+
+/// Like [`set_schedule`], whatever the predecessor does. The permission is only for this request.
+async fn take_over(client: &Client, new: &wire::NewBackupSchedule, output: &Output) -> Result<(), Failure> {
+    root_data::require_root(client, "schedule backups").await?;
+    let permission = TakeOver {
+        cluster_id: client.cluster().await?.cluster_id,
+        place: new.place.clone(),
+    };
+    client.put_data(TAKE_OVER_KEY, json!(permission)).await?;
+    let scheduled = set_schedule(client, new, output).await;
+    let withdrawn = client.delete_data(TAKE_OVER_KEY).await;
+    scheduled.and(withdrawn.map_err(Failure::from))
 }
 
 pub(super) async fn show_status(client: Client, output: &Output) -> Result<(), Failure> {

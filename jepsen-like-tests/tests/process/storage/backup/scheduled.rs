@@ -3,6 +3,7 @@
 mod damage;
 mod deletions;
 mod rooms;
+mod succession;
 
 use jiff::Timestamp;
 use quorate_torture::cluster::Options;
@@ -157,11 +158,48 @@ async fn a_time_is_restored_with_its_files_although_the_working_node_has_died() 
         quorate(&trial, &["doctor"], 1)
             .await
             .stdout
-            .contains("nothing is known to be restorable")
+            .contains("backups are paused since the restore")
     );
+    let plan = json!({"place": site.place, "every_ms": 1000, "keep_ms": 2000});
+    let refused = trial.expect(1, Call::put("/v1/cluster/backups", &plan), 409).await;
+    let refused = refused.unwrap().json().unwrap().to_string();
+    assert!(refused.contains("may still write to the place"), "{refused}");
     assert_eq!(files_below(site.place.as_ref()), stored);
     let refused = site.backup("verify", &["--until", "2020-01-01T00:00:00Z"], 1).await;
     assert!(refused.stderr.contains("They have the times from"), "{refused:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_base_is_made_on_request_and_read_with_the_key_of_the_machine() {
+    let site = Site::start(Cluster::options().nodes(1)).await;
+    let (cluster, config) = (&site.cluster, site.cluster.folder().join("quorate.toml"));
+    std::fs::write(&config, format!("backup_key_file = {:?}", site.key)).unwrap();
+    let on_machine = async |args: &[&str]| {
+        let mut command = cluster.cli(&[&["backup"], args].concat());
+        command.env("QUORATE_CONFIG", &config);
+        let output = cli::run(command, RUN_TIMEOUT).await.unwrap();
+        assert_eq!(output.code, Some(0), "{output:?}");
+        output
+    };
+    let refused = quorate(cluster, &["backup", "now"], 1).await;
+    assert!(refused.stderr.contains("does not back itself up"), "{refused:?}");
+    site.schedule(&["--no-wait"]).await;
+    site.wait_for(1, "there is a base", |it| it["base_at"].is_string())
+        .await;
+    let position = site.say(1, "before the request").await;
+    let revision: u64 = position.rsplit('.').next().unwrap().parse().unwrap();
+    on_machine(&["now"]).await;
+    let listed = on_machine(&["list", &site.place, "--output", "json"]).await;
+    let listed: Value = serde_json::from_str(&listed.stdout).unwrap();
+    let base = &listed["scheduled"][0]["bases"][1];
+    assert!(base["revision"].as_u64() > Some(revision), "{listed}");
+    assert!(base["proven_at"].is_string(), "{listed}");
+    on_machine(&["verify", &site.place]).await;
+
+    let single = cluster.folder().join("single");
+    let made = on_machine(&["create", path_str(&single)]).await;
+    assert!(made.stderr.contains("not encrypted") && made.stderr.contains(&site.key));
+    on_machine(&["verify", path_str(&single)]).await;
 }
 
 async fn quorate_output(cluster: &Cluster, command: &str) -> String {

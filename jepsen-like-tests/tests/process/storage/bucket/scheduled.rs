@@ -33,7 +33,92 @@ async fn whole_hall(cluster: &Cluster) -> Vec<Value> {
 }
 
 mod long {
+    use std::time::Duration;
+
+    use quorate_torture::data_files::{files_below, flip_bits};
+
     use super::*;
+    use crate::storage::files::File;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn doctor_reports_what_verify_has_found_until_a_new_base_is_proven() {
+        let root = tempfile::tempdir().unwrap();
+        let store = Store::start(root.path().to_owned()).await;
+        let site = start(&store, Cluster::options().nodes(1)).await;
+        let cluster = &site.cluster;
+        File::upload(cluster, 1, "damaged later", 100_000).await;
+        site.schedule(&[]).await;
+        site.wait_for(1, "it is proven", |it| it["proven_at"].is_string()).await;
+        let is_upload = |path: &PathBuf| path.metadata().is_ok_and(|it| it.len() / 1000 == 100);
+        let upload = files_below(root.path()).into_iter().find(is_upload).unwrap();
+        flip_bits(&upload, 50_000, 1).unwrap();
+        let doctor_reports = async |expected: bool| {
+            let look = async || {
+                let said = cli::run(cluster.cli(&["doctor"]), WAIT_LIMIT).await.unwrap().stdout;
+                (said.contains("fails at the proof") == expected)
+                    .then_some(())
+                    .ok_or(said)
+            };
+            eventually("the doctor agrees", WAIT_LIMIT, look).await.unwrap();
+        };
+
+        store.handle(|method, path, _| match method {
+            "PUT" if path.contains("/contents/") => Handling::S3Error(403, "no new contents"),
+            _ => Handling::Serve,
+        });
+        let verify = ["backup", "verify", DESTINATION, "--key-file", &site.key];
+        let found = store.quorate(cluster, &verify, 1).await;
+        assert!(found.stderr.contains("the cluster was told"), "{found:?}");
+        doctor_reports(true).await;
+        // This answers the request of `verify` too, so only the place remembers the damage.
+        let failed = store.quorate(cluster, &["backup", "now"], 1).await;
+        assert!(failed.stderr.contains("no new contents"), "{failed:?}");
+        cluster.kill(1).await.unwrap();
+        cluster.restart(1).unwrap();
+        cluster.wait_all_ready().await.unwrap();
+        doctor_reports(true).await;
+
+        store.handle(|_, _, _| Handling::Serve);
+        store.quorate(cluster, &["backup", "now"], 0).await;
+        doctor_reports(false).await;
+        store.quorate(cluster, &verify, 0).await;
+        let listed = store.quorate(cluster, &["backup", "list", DESTINATION], 0).await;
+        assert!(!listed.stdout.contains("damage"), "{listed:?}");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn an_idle_cluster_only_rewrites_its_head_and_copies_the_next_write() {
+        const IDLE_LIMIT: Duration = Duration::from_secs(180);
+        let root = tempfile::tempdir().unwrap();
+        let store = Store::start(root.path().to_owned()).await;
+        let site = start(&store, Cluster::options()).await;
+        site.schedule(&[]).await;
+        let heads = || {
+            let heads = files_below(&root.path().join("backups")).into_iter();
+            let heads = heads.filter(|path| path.parent().unwrap().ends_with("heads"));
+            heads
+                .filter_map(|path| std::fs::read_to_string(path).ok())
+                .collect::<Vec<_>>()
+        };
+        let head_after = async |earlier: &str| {
+            let is_new = |head: &String| head.contains("next_within_ms") && head != earlier;
+            let look = async || heads().into_iter().find(is_new).ok_or("none yet");
+            eventually("an idle cluster's head", IDLE_LIMIT, look).await.unwrap()
+        };
+        let first = head_after("").await;
+        let requests = Arc::new(Mutex::new(Vec::new()));
+        let seen = requests.clone();
+        store.handle(move |method, path, _| {
+            seen.lock().unwrap().push(format!("{method} {path}"));
+            Handling::Serve
+        });
+        head_after(&first).await;
+        // At a full hour, the head gets a new file, and the old one is listed and removed.
+        let requests = requests.lock().unwrap().clone();
+        assert!(requests.len() <= 3, "{requests:?}");
+        site.say(1, "ends the idle time").await;
+        site.backed_up(1).await;
+    }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn the_log_outlasts_an_outage_within_its_bound_and_has_a_gap_beyond_it() {

@@ -22,7 +22,6 @@ mod long {
         let size = |path: &PathBuf| path.metadata().unwrap().len();
         let table = stored_in(&site, "contents").into_iter().max_by_key(size).unwrap();
         flip_a_bit(&table);
-        assert!(site.backup("verify", &[], 1).await.stderr.contains("is damaged"));
 
         // The next base takes the table for stored.
         site.schedule(&["--every", "1s", "--keep", "2s"]).await;
@@ -92,9 +91,19 @@ mod long {
         let is_upload = |path: &PathBuf| path.metadata().unwrap().len() / 1000 == 100;
         let uploads: Vec<_> = stored_in(&site, "contents").into_iter().filter(is_upload).collect();
         assert_eq!(uploads.len(), 2);
-        let verify = ["backup", "verify", &site.place, "--key-file", &site.key];
+        // A cluster that is told of the damage would store a new base at once.
+        let elsewhere = unused_addresses::<1>().unwrap()[0].url();
+        let verify = [
+            "backup",
+            "verify",
+            &site.place,
+            "--key-file",
+            &site.key,
+            "--endpoints",
+            &elsewhere,
+        ];
         let ends_with = async |code| {
-            let output = cli::run(site.cluster.cli(&verify), RUN_TIMEOUT).await.unwrap();
+            let output = cli::run(site.cluster.bare_cli(&verify), RUN_TIMEOUT).await.unwrap();
             (output.code == Some(code)).then_some(()).ok_or(format!("{output:?}"))
         };
         for path in uploads {

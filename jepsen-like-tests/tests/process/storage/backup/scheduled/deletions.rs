@@ -150,7 +150,7 @@ mod long {
         let successor = Arc::new(site.restore(&fork).await.0);
         // The successor's data is in the folder of the first cluster.
         let _first = std::mem::replace(&mut site.cluster, successor);
-        site.schedule(&[]).await;
+        site.schedule(&["--take-over"]).await;
         site.say(1, "takes seq 4").await;
         let removal = Call::delete(format!("{reactions}/older"));
         for call in older

@@ -1,0 +1,33 @@
+//! The record of a restored cluster that has taken over a place from the clusters before it.
+
+use std::collections::BTreeMap;
+
+use quorate_cli::terminal::exit::Failure;
+use serde::{Deserialize, Serialize};
+
+use super::Repository;
+
+const FILE: &str = "predecessors.json";
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Succession {
+    pub(crate) since_ms: u64,
+    /// The id of each related cluster at the place, with the time in its last head.
+    pub(crate) predecessors: BTreeMap<String, u64>,
+    /// Whether an operator has allowed it although they may still write.
+    pub(crate) is_forced: bool,
+}
+
+impl Repository {
+    /// A damaged record is ignored, because no restore needs it.
+    pub(crate) async fn succession(&self) -> Result<Option<Succession>, Failure> {
+        let text = self.destination.get(&self.path(FILE)).await?;
+        Ok(text.and_then(|text| serde_json::from_slice(&text).ok()))
+    }
+
+    /// Call it before the repository is created, so that a successor has no repository without its record.
+    pub(crate) async fn put_succession(&self, succession: &Succession) -> Result<(), Failure> {
+        let text = serde_json::to_string_pretty(succession).expect("it is plain JSON") + "\n";
+        self.destination.put(&self.path(FILE), text.into()).await
+    }
+}
