@@ -19,6 +19,7 @@ use super::protocol::{ANSWER_TIMEOUT, Addresses, Answer, Grant, Request, file_se
 use super::token::{KEY_PREFIX, Record, Role, Use, fingerprint_in};
 use crate::keys::authority::read;
 use crate::keys::dir::{CA_CERTIFICATE, CA_KEY, HTTPS_CERTIFICATE};
+use crate::keys::https;
 use crate::peers::transport::{BoxLink, Tcp, Transport};
 
 /// The number of machines that are served at once. As many wait, and further ones are disconnected.
@@ -70,6 +71,7 @@ impl<S: StateStore> Enrolment<S> {
         };
         if record.role != Role::Adopts {
             self.check_addresses(&addresses, record.role).await.map_err(Final)?;
+            self.check_secrets().await.map_err(temporary)?;
         }
         let mut grant = block_in_place(|| self.grant()).map_err(temporary)?;
         if record.used.is_none() {
@@ -154,7 +156,9 @@ impl<S: StateStore> Enrolment<S> {
         for name in [CA_CERTIFICATE, CA_KEY] {
             keys.insert(name.to_owned(), read(&self.keys.dir.join(name))?);
         }
-        keys.extend(read(&self.keys.dir.join(HTTPS_CERTIFICATE)).map(|text| (HTTPS_CERTIFICATE.to_owned(), text)));
+        // Without it, the new node fetches the certificate when it runs.
+        let certificate = https::read_intact(&self.keys.dir.join(HTTPS_CERTIFICATE));
+        keys.extend(certificate.map(|text| (HTTPS_CERTIFICATE.to_owned(), text)));
         let mut settings: toml::Table = self.keys.shared_settings.parse()?;
         for (name, path) in file_settings(&mut settings) {
             files.insert(name.clone(), secret::read(path.as_ref()).map_err(anyhow::Error::msg)?);

@@ -5,11 +5,13 @@
 //! | [`token`] | a token's text, and its record in the cluster |
 //! | [`protocol`] | the request and the answer, and the side of the joining machine |
 //! | `admission` | the side of the member that answers |
+//! | `secrets` | compares that member's root token and backup key with those of the others |
 //! | `roster` | gives out ids, and makes the new nodes voters |
 
 pub(crate) mod admission;
 pub mod protocol;
 pub mod roster;
+mod secrets;
 pub mod token;
 
 use std::sync::Arc;

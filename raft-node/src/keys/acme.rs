@@ -1,43 +1,46 @@
 //! Orders one certificate from an ACME server (RFC 8555). The server validates the name with a TLS handshake on port
 //! 443 (RFC 8737), so the nodes need no further port.
 
+mod client;
+pub(super) mod renewal_info;
+
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow, bail, ensure};
-use bytes::Bytes;
+use anyhow::{Context, bail, ensure};
 use futures::future::BoxFuture;
-use http_body_util::{BodyExt, Limited};
 use instant_acme::{
-    Account, AccountCredentials, AuthorizationStatus, BodyWrapper, BytesResponse, ChallengeType, Error, HttpClient,
-    Identifier, NewAccount, NewOrder, Order, OrderStatus, RetryPolicy,
+    Account, AccountCredentials, AuthorizationStatus, CertificateIdentifier, ChallengeType, Error, Identifier,
+    NewAccount, NewOrder, Order, OrderStatus, RetryPolicy,
 };
-use quorate_client::Trust;
-use quorate_client::tls::HTTP1;
 use quorate_storage::block_in_place;
 use rcgen::{CertificateParams, DistinguishedName, KeyPair};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
+pub(super) use self::client::Http;
 use super::authority::{KEY_MODE, read, write};
+use super::checksum::{self, Checked};
 use super::dir::{ACME_ACCOUNT, AcmeOptions};
 
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-const RESPONSE_BYTES_MAX: usize = 1 << 20;
 /// How the client waits for the validation, and then for the certificate.
 const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.3).timeout(Duration::from_mins(3));
 /// How long the certificate of a validated order is asked for, and the first pause in between.
 const FINALIZE_TIMEOUT: Duration = Duration::from_hours(1);
 const FINALIZE_PAUSE: Duration = Duration::from_secs(1);
+/// The longest `Retry-After` that is waited for only to learn why a validation has failed.
+const DETAIL_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// Returns the certificate chain and its key, in PEM. `publish` makes all nodes answer the challenge with this digest.
 pub(super) async fn order<'a>(
+    http: &Http,
     options: &AcmeOptions,
     dir: &Path,
     domain: &str,
+    replaces: Option<CertificateIdentifier<'static>>,
     publish: &(dyn Fn([u8; 32]) -> BoxFuture<'a, ()> + Sync),
 ) -> anyhow::Result<String> {
-    let begun = begin(options, &dir.join(ACME_ACCOUNT), domain).await;
+    let begun = begin(http, options, &dir.join(ACME_ACCOUNT), domain, replaces).await;
     let mut order = begun.with_context(|| format!("failed to order at {}", options.directory))?;
     let mut authorizations = order.authorizations();
     while let Some(mut authorization) = authorizations.next().await.transpose()? {
@@ -51,6 +54,12 @@ pub(super) async fn order<'a>(
     }
     let status = order.poll_ready(&POLLING).await;
     if !matches!(status, Ok(OrderStatus::Ready)) {
+        let wait = http.retry_after().unwrap_or_default();
+        if wait > DETAIL_WAIT_MAX {
+            status.with_context(|| format!("the ACME server has not validated {domain}"))?;
+            bail!("the ACME server failed to validate {domain}");
+        }
+        sleep(wait).await;
         let detail = failed_challenge(&mut order).await;
         let cause = detail.or(status.err().map(|error| error.to_string()));
         bail!(
@@ -61,7 +70,8 @@ pub(super) async fn order<'a>(
     }
     let (key, mut request) = (KeyPair::generate()?, CertificateParams::new([domain.to_owned()])?);
     request.distinguished_name = DistinguishedName::new();
-    let chain = finalize(&mut order, request.serialize_request(&key)?.der()).await?;
+    let request = request.serialize_request(&key)?;
+    let chain = finalize(&mut order, request.der(), || http.retry_after()).await?;
     // RFC 8555, section 11.4: a key in the chain would take the place of ours.
     let count = |text| chain.matches(text).count();
     ensure!(
@@ -73,7 +83,11 @@ pub(super) async fn order<'a>(
 
 /// Submits the signing request, and returns the chain. Only a refusal ends this early. After any other error the server
 /// may have issued the certificate, and it limits how many it issues.
-async fn finalize(order: &mut Order, request: &[u8]) -> Result<String, Error> {
+async fn finalize(
+    order: &mut Order,
+    request: &[u8],
+    retry_after: impl Fn() -> Option<Duration>,
+) -> Result<String, Error> {
     let began = Instant::now();
     loop {
         let mut status = order.refresh().await.map(|state| state.status);
@@ -88,19 +102,19 @@ async fn finalize(order: &mut Order, request: &[u8]) -> Result<String, Error> {
             Err(error) => Err(error),
         };
         let Err(error) = chain else { return chain };
-        if order.state().status == OrderStatus::Invalid || began.elapsed() >= FINALIZE_TIMEOUT {
+        let asked = retry_after().unwrap_or_default();
+        if order.state().status == OrderStatus::Invalid || began.elapsed() + asked >= FINALIZE_TIMEOUT {
             return Err(error);
         }
         tracing::warn!(%error, "failed to fetch the certificate from the ACME server; will retry");
-        sleep(FINALIZE_PAUSE.max(began.elapsed() / 2)).await;
+        sleep(FINALIZE_PAUSE.max(began.elapsed() / 2).max(asked)).await;
     }
 }
 
 /// Returns whether the server has refused a signing request. An order is "not ready" if an earlier request has arrived.
 fn is_refusal(error: &Error) -> bool {
-    let Error::Api(problem) = error else { return false };
-    let kind = problem.r#type.as_deref().unwrap_or_default();
-    matches!(problem.status, Some(..500)) && !kind.ends_with(":orderNotReady") && !kind.ends_with(":badNonce")
+    let is_client_error = matches!(error, Error::Api(problem) if matches!(problem.status, Some(..500)));
+    is_client_error && !is_kind(error, ":orderNotReady") && !is_kind(error, ":badNonce")
 }
 
 async fn failed_challenge(order: &mut Order) -> Option<String> {
@@ -117,18 +131,27 @@ struct StoredAccount {
     credentials: AccountCredentials,
 }
 
-/// Creates the order with this node's account. It creates an account first if the server knows none.
-async fn begin(options: &AcmeOptions, file: &Path, domain: &str) -> anyhow::Result<Order> {
+/// Creates the order with this node's account. It creates an account first if it has none that the server knows.
+async fn begin(
+    http: &Http,
+    options: &AcmeOptions,
+    file: &Path,
+    domain: &str,
+    replaces: Option<CertificateIdentifier<'static>>,
+) -> anyhow::Result<Order> {
     let names = [Identifier::Dns(domain.to_owned())];
-    let http = block_in_place(|| Http::new(options))?;
     let builder = || Account::builder_with_http(Box::new(http.clone()));
     let AcmeOptions { directory, email, .. } = options.clone();
-    let stored = block_in_place(|| serde_json::from_str::<StoredAccount>(&read(file).ok()?).ok());
+    let text = block_in_place(|| read(file).ok()).filter(|text| checksum::check_json(text) != Checked::Wrong);
+    let stored = text.and_then(|text| serde_json::from_str::<StoredAccount>(&text).ok());
     if let Some(stored) = stored.filter(|stored| stored.directory == directory && stored.email == email) {
-        let account = builder().from_credentials(stored.credentials).await?;
-        let is_about_account = |kind: &str| kind.ends_with(":accountDoesNotExist") || kind.ends_with(":unauthorized");
-        match account.new_order(&NewOrder::new(&names)).await {
-            Err(Error::Api(problem)) if problem.r#type.as_deref().is_some_and(is_about_account) => {}
+        let order = match builder().from_credentials(stored.credentials).await {
+            Ok(account) => new_order(http, &account, &names, replaces.clone()).await,
+            Err(error) => Err(error),
+        };
+        match order {
+            Err(Error::KeyRejected | Error::Crypto) => {}
+            Err(error) if is_kind(&error, ":accountDoesNotExist") || is_kind(&error, ":unauthorized") => {}
             order => return Ok(order?),
         }
     }
@@ -145,47 +168,42 @@ async fn begin(options: &AcmeOptions, file: &Path, domain: &str) -> anyhow::Resu
         email,
         credentials,
     })?;
-    if let Err(error) = block_in_place(|| write(file, stored, KEY_MODE)) {
+    if let Err(error) = block_in_place(|| write(file, checksum::add_to_json(&stored), KEY_MODE)) {
         tracing::warn!(error = format!("{error:#}"), "failed to store the ACME account");
     }
-    Ok(account.new_order(&NewOrder::new(&names)).await?)
+    Ok(new_order(http, &account, &names, replaces).await?)
 }
 
-#[derive(Clone)]
-struct Http(reqwest::Client);
-
-impl Http {
-    fn new(options: &AcmeOptions) -> anyhow::Result<Self> {
-        let authorities = options.ca_file.as_deref().map(read).transpose()?.unwrap_or_default();
-        let client = reqwest::Client::builder()
-            .tls_backend_preconfigured(Trust::system_and(authorities.as_bytes())?.config(HTTP1))
-            .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")))
-            .https_only(true)
-            .timeout(REQUEST_TIMEOUT);
-        Ok(Self(client.build()?))
+/// An order that names the certificate that it replaces is exempt from rate limits. The server may refuse that name
+/// if another node's account has ordered the certificate, or if an earlier order has named it (RFC 9773, section 5).
+async fn new_order(
+    http: &Http,
+    account: &Account,
+    names: &[Identifier],
+    replaces: Option<CertificateIdentifier<'static>>,
+) -> Result<Order, Error> {
+    if let Some(id) = replaces {
+        match account.new_order(&NewOrder::new(names).replaces(id)).await {
+            Err(error) if http.retry_after().is_none() && !is_kind(&error, ":rateLimited") => {
+                tracing::info!(%error, "ordering again, without naming the certificate to replace");
+            }
+            order => return order,
+        }
     }
+    account.new_order(&NewOrder::new(names)).await
 }
 
-impl HttpClient for Http {
-    fn request(&self, request: http::Request<BodyWrapper<Bytes>>) -> BoxFuture<'static, Result<BytesResponse, Error>> {
-        let client = self.0.clone();
-        let failed = |error: reqwest::Error| Error::Other(format!("{:#}", anyhow!(error.without_url())).into());
-        Box::pin(async move {
-            let (parts, body) = request.into_parts();
-            let Ok(body) = body.collect().await;
-            let request = http::Request::from_parts(parts, body.to_bytes());
-            let request = request.try_into().map_err(failed)?;
-            let response = http::Response::from(client.execute(request).await.map_err(failed)?);
-            Ok(response.map(|body| Limited::new(body, RESPONSE_BYTES_MAX)).into())
-        })
-    }
+fn is_kind(error: &Error, kind: &str) -> bool {
+    matches!(error, Error::Api(problem) if problem.r#type.as_deref().is_some_and(|it| it.ends_with(kind)))
 }
 
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicBool, Ordering};
 
+    use bytes::Bytes;
     use http_body_util::Full;
+    use instant_acme::{BodyWrapper, BytesResponse, HttpClient};
     use serde_json::json;
 
     use super::*;
@@ -241,6 +259,9 @@ mod tests {
         let created = builder.create(&new, "https://acme.example/directory".to_owned(), None);
         let (account, _) = created.await.unwrap();
         let mut order = account.order("https://acme.example/order".to_owned()).await.unwrap();
-        assert_eq!(finalize(&mut order, b"request").await.unwrap(), "\"the chain\"");
+        assert_eq!(
+            finalize(&mut order, b"request", || None).await.unwrap(),
+            "\"the chain\""
+        );
     }
 }

@@ -23,6 +23,7 @@ use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::pki_types::UnixTime;
 use rustls::server::ParsedCertificate;
 
+use super::chain;
 use crate::peers::tls::host_of;
 
 /// The hosts added to every node certificate, for probes, proxies and people on the node's own machine.
@@ -36,6 +37,8 @@ pub const KEY_MODE: u32 = 0o600;
 /// How far a certificate's start is backdated. A machine's clock may be off by as much as a day plus a time zone.
 const BACKDATE_BY: Duration = Duration::from_secs(48 * 3600);
 
+/// The name of a new authority begins with this.
+const NAME: &str = "Quorate CA";
 const END: &str = "-----END CERTIFICATE-----";
 
 pub struct Authority {
@@ -136,6 +139,13 @@ impl Authority {
             let (key_file, cert_file) = (key_file.display(), cert_file.display());
             bail!("{key_file} does not match any certificate in {cert_file}");
         };
+        // Only the key and the name of an authority are used, so other damage would go unnoticed and reach new nodes.
+        chain::check_signatures(&own.cert).with_context(|| cert_file.display().to_string())?;
+        ensure!(
+            !chain::has_unequal_names(&own.cert[0], &format!("CN={NAME} ")),
+            "{} is damaged: the certificate's subject and issuer differ",
+            cert_file.display()
+        );
         let key = KeyPair::try_from(&der)
             .map_err(|_| anyhow!("{}: this key cannot sign certificates", key_file.display()))?;
         let issuer = Issuer::from_ca_cert_der(&own.cert[0], key);
@@ -185,7 +195,7 @@ impl Authority {
 fn new_authority() -> anyhow::Result<(String, String)> {
     let mut params = CertificateParams::new([])?;
     // Use a unique name. Verifiers confuse authorities that share a name, and then report misleading signature errors.
-    name(&mut params, &format!("Quorate CA {:08x}", rand::random::<u32>()));
+    name(&mut params, &format!("{NAME} {:08x}", rand::random::<u32>()));
     valid_for(&mut params, DAY * CA_DAYS);
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
@@ -233,4 +243,34 @@ pub fn write_for_group(file: &Path, content: &[u8], mode: u32, group: Option<u32
         fs::File::open(std::path::absolute(file)?.with_file_name(""))?.sync_all()
     };
     written().with_context(|| format!("failed to write {}", file.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_changed_byte_in_an_authority_is_harmless_or_its_file_is_named() {
+        let dir = tempfile::tempdir().unwrap();
+        create(dir.path()).unwrap();
+        let good = Authority::open(dir.path()).unwrap();
+        let der = |authority: &Authority| pem::certificates(authority.certificate.as_bytes()).unwrap();
+        for name in ["ca.crt", "ca.key"] {
+            let file = dir.path().join(name);
+            let content = fs::read(&file).unwrap();
+            for at in 0..content.len() {
+                let mut changed = content.clone();
+                changed[at] ^= 1;
+                fs::write(&file, changed).unwrap();
+                match Authority::open(dir.path()) {
+                    Ok(opened) => {
+                        let [issued, _] = opened.issue(1, &[], DAY).unwrap();
+                        assert!(der(&opened) == der(&good) && good.has_issued(&issued), "{name} at {at}");
+                    }
+                    Err(error) => assert!(format!("{error:#}").contains(name), "{name} at {at}: {error:#}"),
+                }
+            }
+            fs::write(&file, content).unwrap();
+        }
+    }
 }

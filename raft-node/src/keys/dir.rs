@@ -5,9 +5,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
+use quorate_service::address::check_client_url;
 use quorate_storage::node_dir::NodeDir;
 use serde::{Deserialize, Serialize};
 
+use super::authority::{KEY_MODE, read, write};
+use super::checksum::{self, Checked};
 use crate::config::Config;
 
 /// The trusted authorities, and the key of the one that issues certificates.
@@ -39,6 +42,12 @@ pub struct KeyOptions {
 }
 
 impl KeyOptions {
+    /// Returns the file that a setting names, if joining nodes get a copy of it.
+    pub(crate) fn shared_file(&self, setting: &str) -> Option<PathBuf> {
+        let settings: toml::Table = self.shared_settings.parse().ok()?;
+        settings.get(setting)?.as_str().map(PathBuf::from)
+    }
+
     /// Returns whether the client port has the certificate that the node issues and renews.
     pub fn issues_client_certificate(&self, config: &Config) -> bool {
         let files = config.tls.client.as_ref();
@@ -74,15 +83,44 @@ pub struct Joined {
     pub has_adopted: bool,
 }
 
+/// Returns `None` if the file is missing or damaged.
 pub fn joined(dir: &Path) -> Option<Joined> {
-    serde_json::from_slice(&std::fs::read(dir.join(JOINED)).ok()?).ok()
+    let text = read(&dir.join(JOINED)).ok();
+    serde_json::from_str(&text.filter(|text| checksum::check_json(text) != Checked::Wrong)?).ok()
 }
 
+/// Leaves out damaged lines. The node writes the file again once it runs.
 pub fn member_urls(dir: &Path) -> std::io::Result<Vec<String>> {
-    match std::fs::read_to_string(dir.join(MEMBERS)) {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
-        text => Ok(text?.split_whitespace().map(str::to_owned).collect()),
+    let bytes = match std::fs::read(dir.join(MEMBERS)) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Vec::new(),
+        bytes => bytes?,
+    };
+    let text = String::from_utf8_lossy(&bytes);
+    let is_valid = |url: &&str| !url.contains(char::REPLACEMENT_CHARACTER) && check_client_url(url).is_ok();
+    Ok(text.split_whitespace().filter(is_valid).map(str::to_owned).collect())
+}
+
+/// Deletes damaged JSON files, and adds a checksum to those that have none.
+pub(super) fn check_json_files(dir: &Path) -> anyhow::Result<()> {
+    for (name, effect) in [
+        (ACME_ACCOUNT, "the next order creates another account"),
+        (
+            JOINED,
+            "a member does not need it, but a node that has not joined yet must join with a new token",
+        ),
+    ] {
+        let file = dir.join(name);
+        let Ok(text) = read(&file) else { continue };
+        match checksum::check_json(&text) {
+            Checked::Intact(_) => {}
+            Checked::Absent => write(&file, checksum::add_to_json(&text), KEY_MODE)?,
+            Checked::Wrong => {
+                std::fs::remove_file(&file).with_context(|| format!("failed to delete {}", file.display()))?;
+                tracing::warn!(file = %file.display(), "deleted a damaged file: {effect}");
+            }
+        }
     }
+    Ok(())
 }
 
 /// Makes a node that has known other members join them, so that it never begins a second cluster after losing its data.

@@ -1,10 +1,12 @@
 //! This node's copy of the certificate for the cluster's public name. Of all valid copies, the one installed last
 //! wins.
+//!
+//! The node stores its copy with a first line "Installed …" and a checksum. A file that has neither is from an operator.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
 use quorate_api::server::tls::{PublicName, certificate_info, certified_key, check_host};
 use quorate_client::tls::provider;
 use rcgen::{CertificateParams, CustomExtension, KeyPair};
@@ -12,21 +14,33 @@ use rustls::pki_types::PrivateKeyDer;
 use rustls::sign::CertifiedKey;
 
 use super::authority::{KEY_MODE, read, write};
+use super::chain::{self, Change};
+use super::checksum::{self, Checked};
+use super::digests;
 use crate::clock::wall_ms;
 use crate::peers::https::{Bundle, HttpsRequest, Rank};
 
+const OPERATOR: &str = "by the operator";
 /// How far the issuer's clock may be ahead of this node's.
 const CLOCK_AHEAD_S_MAX: i64 = 3600;
 
 /// The start and the end of a certificate's validity, in seconds since 1970.
 pub(crate) type Validity = (i64, i64);
 
+#[derive(Default)]
 pub(super) struct FileState {
     /// The last usable content of the file. Each change of it is installed once, also if the file cannot be written.
-    seen: Option<Bundle>,
-    /// What this node has last written.
+    seen: Option<String>,
+    /// The last certificate that this node has had in the file.
     stored: Option<Bundle>,
 }
+
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the file is damaged: it has changed since the node wrote it. If you have edited it, remove the lines that begin \
+     with Installed and Checksum"
+)]
+struct Damaged;
 
 pub(crate) struct Https {
     pub(crate) public: Arc<PublicName>,
@@ -47,7 +61,7 @@ impl Https {
             current: Mutex::default(),
         };
         // The next regular look at the file reports a failure.
-        drop(read(&https.file).and_then(|text| https.offer(Bundle(text))));
+        drop(first_bundle(&https.file).and_then(|bundle| https.offer(bundle)));
         https
     }
 
@@ -57,27 +71,27 @@ impl Https {
 
     /// Uses a certificate, unless the present one is newer.
     pub(super) fn offer(&self, bundle: Bundle) -> anyhow::Result<()> {
-        let (text, domain) = (bundle.0.as_bytes(), &self.public.domain);
-        let certificate = certified_key(text, text).map_err(anyhow::Error::msg)?;
-        check_host(&certificate, &format!("https://{domain}:443"))
-            .map_err(|_| anyhow!("the certificate is not for {domain}"))?;
-        let info = certificate_info(&certificate.cert[0]).map_err(anyhow::Error::msg)?;
-        ensure!(
-            info.begins_s <= now_s() + CLOCK_AHEAD_S_MAX,
-            "the certificate is not valid yet: is this machine's clock wrong?"
-        );
-        let (validity, mut current) = ((info.begins_s, info.expires_s), self.lock());
+        let domain = &self.public.domain;
+        let (certificate, validity) = usable(&bundle.0, domain)?;
+        let mut current = self.lock();
         if Some(rank(&(validity, bundle.clone()))) > current.as_ref().map(rank) {
+            digests::set(digests::PUBLIC_CERTIFICATE, digests::of(&certificate.cert[0]));
             self.public.set_certificate(Some((certificate, validity)));
             *current = Some((validity, bundle));
-            let expires_s = info.expires_s;
+            let expires_s = validity.1;
             tracing::info!(domain, expires_s, "using a certificate for the public name");
         }
         Ok(())
     }
 
-    /// Makes a certificate the newest of the cluster.
+    /// Checks a new certificate, and makes it the newest of the cluster.
     pub(super) fn install(&self, source: &str, pem: &str) -> anyhow::Result<()> {
+        usable(pem, &self.public.domain)?;
+        chain::check_for_clients(pem)?;
+        self.make_newest(source, pem)
+    }
+
+    fn make_newest(&self, source: &str, pem: &str) -> anyhow::Result<()> {
         let after_present = self.current().map_or(0, |(_, bundle)| bundle.parts().0 + 1);
         let bundle = Bundle::new(wall_ms().max(after_present), source, pem);
         self.offer(bundle.clone())?;
@@ -90,40 +104,64 @@ impl Https {
     /// Installs what an operator has put into the file, and stores the present certificate there. A deleted file gives the
     /// certificate another source, which makes a renewal due.
     pub(super) fn sync_file(&self, file: &mut FileState) -> anyhow::Result<()> {
-        let loaded = self.load_change(&mut file.seen);
+        let mut loaded = self.load_change(&mut file.seen);
         // A symbolic link leads to a file that the operator keeps.
-        if let Some((_, bundle)) = self.current()
-            && Some(&bundle) != file.stored.as_ref()
-            && !self.file.is_symlink()
-        {
-            write(&self.file, &bundle.0, KEY_MODE)?;
-            (file.seen, file.stored) = (Some(bundle.clone()), Some(bundle));
+        if let Some((_, bundle)) = self.current().filter(|_| !self.file.is_symlink()) {
+            let text = checksum::add(&bundle.0);
+            let is_damaged = loaded.as_ref().is_err_and(anyhow::Error::is::<Damaged>);
+            let is_outdated = match &loaded {
+                Ok(()) => file.seen.as_ref() != Some(&text),
+                // An operator's invalid file stays, and is reported, until there is a newer certificate to store.
+                Err(_) => is_damaged || file.stored.as_ref() != Some(&bundle),
+            };
+            if is_outdated {
+                write(&self.file, &text, KEY_MODE)?;
+                file.seen = Some(text);
+            }
+            file.stored = Some(bundle);
+            if is_damaged {
+                tracing::warn!(file = %self.file.display(), "replaced a damaged file with the cluster's certificate");
+                loaded = Ok(());
+            }
         }
         loaded.with_context(|| self.file.display().to_string())
     }
 
-    fn load_change(&self, seen: &mut Option<Bundle>) -> anyhow::Result<()> {
+    fn load_change(&self, seen: &mut Option<String>) -> anyhow::Result<()> {
         let found = match self.file.try_exists()? {
-            true => Some(Bundle(read(&self.file)?)),
+            true => Some(read(&self.file)?),
             false => None,
         };
-        if found != *seen
-            && let Some(bundle) = found.clone().or_else(|| Some(self.current()?.1))
-        {
-            self.install("by the operator", bundle.parts().2)?;
+        match (&found, self.current()) {
+            _ if found == *seen => return Ok(()),
+            (Some(text), _) => self.load(text, seen.as_deref())?,
+            (None, Some((_, bundle))) => self.make_newest(OPERATOR, bundle.parts().2)?,
+            (None, None) => {}
         }
         *seen = found;
         Ok(())
     }
 
-    /// Returns the state of the file just after [`Self::open`].
-    pub(super) fn file_state(&self) -> FileState {
-        // A file without a time was put there while the node was stopped.
-        let current = self.current().map(|(_, bundle)| bundle);
-        let stored = current.filter(|bundle| bundle.parts().0 > 0);
-        FileState {
-            seen: stored.clone(),
-            stored,
+    /// Uses the file's new content. `seen` is what it has held before.
+    fn load(&self, text: &str, seen: Option<&str>) -> anyhow::Result<()> {
+        let (bundle, origin) = parse(text);
+        match (origin, seen) {
+            (Origin::Operator, _) | (Origin::Node, Some(_)) => {}
+            // The node was stopped, so its copy may be outdated. It keeps its time.
+            (Origin::Node | Origin::NodeUnchecked, None) => return self.offer(bundle),
+            // An operator has pasted a certificate between the node's own lines.
+            (_, Some(seen)) if chain::change(seen, text) == Change::New => {}
+            _ => bail!(Damaged),
+        }
+        let pem = bundle.parts().2;
+        let shared = self.current().filter(|(_, shared)| shared.parts().0 > 0);
+        match shared.map(|(_, shared)| chain::change(&shared.0, pem)) {
+            Some(Change::None) => usable(pem, &self.public.domain).map(drop),
+            // The file behind a link has no checksum.
+            Some(Change::Altered) if self.file.is_symlink() => {
+                bail!("the file is a damaged copy of the cluster's certificate. If it is right, replace the link by it")
+            }
+            _ => self.install(OPERATOR, pem),
         }
     }
 
@@ -154,6 +192,64 @@ impl Https {
     }
 }
 
+/// Who has written a file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    Operator,
+    Node,
+    /// A node of a release that wrote no checksums.
+    NodeUnchecked,
+    /// A node, and the file has changed since.
+    NodeChanged,
+}
+
+fn parse(text: &str) -> (Bundle, Origin) {
+    let whole = Bundle(text.to_owned());
+    match checksum::check(text) {
+        Checked::Intact(body) => (Bundle(body.to_owned()), Origin::Node),
+        Checked::Wrong => (whole, Origin::NodeChanged),
+        Checked::Absent if whole.parts().0 > 0 => (whole, Origin::NodeUnchecked),
+        Checked::Absent => (whole, Origin::Operator),
+    }
+}
+
+/// Returns the certificate with which a node starts.
+fn first_bundle(file: &Path) -> anyhow::Result<Bundle> {
+    let (bundle, origin) = parse(&read(file)?);
+    match origin {
+        Origin::NodeChanged => bail!(Damaged),
+        Origin::Operator if !file.is_symlink() => chain::check_for_clients(&bundle.0)?,
+        _ => {}
+    }
+    Ok(bundle)
+}
+
+/// Checks the file as a starting node does.
+pub(crate) fn check_file(file: &Path, domain: &str) -> anyhow::Result<()> {
+    let (_, (_, expires_s)) = usable(&first_bundle(file)?.0, domain)?;
+    ensure!(expires_s > now_s(), "the certificate has expired");
+    Ok(())
+}
+
+/// Returns the file's content if a node has written it and it has not changed since.
+pub(crate) fn read_intact(file: &Path) -> Option<String> {
+    read(file).ok().filter(|text| parse(text).1 == Origin::Node)
+}
+
+/// Checks the key, the name, the start and the signatures.
+fn usable(text: &str, domain: &str) -> anyhow::Result<(CertifiedKey, Validity)> {
+    let certificate = certified_key(text.as_bytes(), text.as_bytes()).map_err(anyhow::Error::msg)?;
+    chain::check_signatures(&certificate.cert)?;
+    check_host(&certificate, &format!("https://{domain}:443"))
+        .map_err(|_| anyhow!("the certificate is not for {domain}"))?;
+    let info = certificate_info(&certificate.cert[0]).map_err(anyhow::Error::msg)?;
+    ensure!(
+        info.begins_s <= now_s() + CLOCK_AHEAD_S_MAX,
+        "the certificate is not valid yet: is this machine's clock wrong?"
+    );
+    Ok((certificate, (info.begins_s, info.expires_s)))
+}
+
 pub(super) fn rank(((_, expires_s), bundle): &(Validity, Bundle)) -> Rank {
     (*expires_s > now_s(), bundle.parts().0)
 }
@@ -163,47 +259,4 @@ pub(super) fn now_s() -> i64 {
 }
 
 #[cfg(test)]
-mod tests {
-    use quorate_api::server::tls::TlsMetrics;
-
-    use super::*;
-
-    #[test]
-    fn an_operators_file_replaces_the_certificate_and_its_deletion_changes_the_source() {
-        let dir = tempfile::tempdir().unwrap();
-        let open = |name| {
-            let public = PublicName::new("chat.example".to_owned(), TlsMetrics::new(&prometheus::Registry::new()));
-            Https::open(public, dir.path().join(name), true)
-        };
-        // All of these have the same dates.
-        let [ordered, own, foreign] = ["chat.example", "chat.example", "other.example"].map(|name| {
-            let made = rcgen::generate_simple_self_signed([name.to_owned()]).unwrap();
-            made.cert.pem() + &made.signing_key.serialize_pem()
-        });
-        let (node, peer) = (open("node"), open("peer"));
-        let mut file = node.file_state();
-        let mut spread = || {
-            let is_usable = node.sync_file(&mut file).is_ok();
-            let newer = node.answer(HttpsRequest::Newer(peer.current().as_ref().map(rank)));
-            newer.into_iter().for_each(|bundle| peer.offer(bundle).unwrap());
-            let (_, bundle) = peer.current().unwrap();
-            (is_usable, bundle.parts().1 == "server", bundle.parts().2.to_owned())
-        };
-        node.install("server", &ordered).unwrap();
-        assert_eq!(spread(), (true, true, ordered.clone()));
-        std::fs::remove_file(&node.file).unwrap();
-        assert_eq!(spread(), (true, false, ordered.clone()));
-        std::fs::write(&node.file, foreign).unwrap();
-        assert_eq!(spread(), (false, false, ordered.clone()));
-        std::fs::write(&node.file, &own).unwrap();
-        assert_eq!(spread(), (true, false, own.clone()));
-        assert_eq!(open("node").current(), peer.current());
-
-        // This directory makes each write fail. The renewal must not become due again and again.
-        std::fs::create_dir(node.file.with_extension("new")).unwrap();
-        std::fs::remove_file(&node.file).unwrap();
-        assert_eq!(spread(), (false, false, own));
-        node.install("server", &ordered).unwrap();
-        assert_eq!(spread(), (false, true, ordered));
-    }
-}
+mod tests;

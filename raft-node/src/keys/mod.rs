@@ -6,18 +6,26 @@
 //! | [`authority`] | creates an authority, and issues certificates. `quorate cert` uses it too |
 //! | `renewal` | issues this node's certificate, as long as it is a member |
 //! | `https` | this node's copy of the certificate for the public name |
-//! | `sharing` | fetches that certificate from the other nodes, and renews it on the leader |
-//! | `pacing` | the pauses between orders |
-//! | `acme` | one order at an ACME server |
+//! | `sharing` | fetches that certificate from the other nodes |
+//! | `ordering` | renews it on the leader |
+//! | `schedule`, `pacing` | the times that the ACME server asks for, and the node's own pauses between orders |
+//! | `acme` | the requests to an ACME server |
+//! | `chain`, `checksum` | find damage in certificates, and in the files that the node writes |
+//! | `digests` | lets `quorate doctor` compare the nodes' keys |
 //! | `root_token` | the root tokens, which any node reloads from their file |
 
 mod acme;
 pub mod authority;
+pub(crate) mod chain;
+pub mod checksum;
+pub(crate) mod digests;
 pub mod dir;
 pub(crate) mod https;
+mod ordering;
 mod pacing;
 pub(crate) mod renewal;
 pub mod root_token;
+mod schedule;
 mod sharing;
 
 use std::sync::Arc;
@@ -70,10 +78,13 @@ impl Keys {
         consensus.spawn_until_stopping("renewing the certificate", renew);
         let list = renewal::keep_listing_members(consensus.clone(), keys());
         consensus.spawn_until_stopping("listing the members", list);
+        if let Some(file) = self.options.shared_file("backup_key_file") {
+            consensus.spawn_until_stopping("reading the backup key", digests::keep_reading_backup_key(file));
+        }
         if let Some(https) = &self.https {
             let fetch = sharing::keep_fetching(consensus.clone(), https.clone(), metrics());
             consensus.spawn_until_stopping("fetching the public certificate", fetch);
-            let order = sharing::keep_ordering(consensus.clone(), https.clone(), keys());
+            let order = ordering::keep_ordering(consensus.clone(), https.clone(), keys());
             consensus.spawn_until_stopping("ordering the public certificate", order);
         }
     }

@@ -1,4 +1,5 @@
-//! Decides when the leader may order a certificate again, within the rate limits of Let's Encrypt.
+//! Decides when the leader may order a certificate again, within the rate limits of Let's Encrypt. A restart ends these
+//! pauses, so that an operator who has fixed the cause need not wait.
 
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ const BACKOFF_MAX: Duration = Duration::from_hours(1);
 const FAILURES_BEFORE_LONG_PAUSE: u32 = 48;
 const LONG_PAUSE: Duration = Duration::from_hours(12);
 /// With a wrong clock, a new certificate is unusable or due at once. Let's Encrypt issues only five in a week.
-const PAUSE_AFTER_USELESS_ORDER: Duration = Duration::from_hours(34);
+pub(super) const PAUSE_AFTER_USELESS_ORDER: Duration = Duration::from_hours(34);
 /// The time that a new member gets to open its port for clients.
 const MEMBER_START: Duration = Duration::from_secs(2);
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail};
 use quorate_api::server::tls::{TlsMetrics, certificate_info, certified_key, check_host};
+use quorate_client::tls::pem;
 use quorate_client::wire::{Cluster, ClusterNode};
 use quorate_service::address::authority;
 use quorate_storage::block_in_place;
@@ -14,7 +15,11 @@ use quorate_storage::state::StateStore;
 use tokio::time::sleep;
 
 use super::authority::{Authority, KEY_MODE, read, write};
-use super::dir::{ACME_ACCOUNT, CA_KEY, HTTPS_CERTIFICATE, JOINED, KeyOptions, MEMBERS, NODE_CERTIFICATE, member_urls};
+use super::digests;
+use super::dir::{
+    ACME_ACCOUNT, CA_KEY, HTTPS_CERTIFICATE, JOINED, KeyOptions, MEMBERS, NODE_CERTIFICATE, check_json_files,
+    member_urls,
+};
 use crate::clock::wall_ms;
 use crate::config::{Config, ID_STEP};
 use crate::consensus::Consensus;
@@ -41,8 +46,10 @@ pub(crate) async fn prepare(config: &Config, keys: &KeyOptions) -> anyhow::Resul
 }
 
 pub(crate) async fn keep_renewing(config: Config, keys: KeyOptions, metrics: TlsMetrics) {
-    let mut failures = FailureLog::default();
+    let (mut failures, mut file_failures) = (FailureLog::default(), FailureLog::default());
     loop {
+        let checked = block_in_place(|| check_json_files(&keys.dir));
+        file_failures.report(checked, "failed to check the directory of keys");
         let renewed = renew_within(keys.lifetime / 2, &config, &keys).await;
         metrics.set_unusable("authority", renewed.is_err());
         failures.report(renewed, "failed to renew this node's certificate");
@@ -54,6 +61,8 @@ pub(crate) async fn keep_renewing(config: Config, keys: KeyOptions, metrics: Tls
 async fn renew_within(margin: Duration, config: &Config, keys: &KeyOptions) -> anyhow::Result<()> {
     let file = keys.dir.join(NODE_CERTIFICATE);
     let issuer = block_in_place(|| Authority::open(&keys.dir))?;
+    let certificates = pem::certificates(issuer.certificate.as_bytes()).map_err(anyhow::Error::msg)?;
+    digests::set(digests::AUTHORITY_KEY, digests::of(&certificates[0]));
     if let Ok(text) = block_in_place(|| read(&file)) {
         let wanted_s = (wall_ms() / 1000 + margin.as_secs()).cast_signed();
         let needed_s = issuer.expires_s.min(wanted_s);
@@ -124,14 +133,15 @@ async fn views_with_leader(urls: &[String], config: &Config) -> impl Iterator<It
 /// Keeps the file of the members up to date.
 pub(crate) async fn keep_listing_members<S: StateStore>(consensus: Arc<Consensus<S>>, keys: KeyOptions) {
     let mut failures = FailureLog::default();
-    let mut listed = None;
+    let file = keys.dir.join(MEMBERS);
     loop {
         let mut members = consensus.book.members();
         let is_member = members.remove(&consensus.book.id).is_some();
         let urls: Vec<String> = members.into_values().map(|member| member.client_url).collect();
-        if is_member && listed.as_ref() != Some(&urls) {
-            let written = block_in_place(|| write(&keys.dir.join(MEMBERS), urls.join("\n"), KEY_MODE));
-            listed = written.is_ok().then_some(urls);
+        let text = urls.join("\n");
+        // The comparison with the file also finds damage.
+        if is_member && !block_in_place(|| std::fs::read(&file)).is_ok_and(|found| found == text.as_bytes()) {
+            let written = block_in_place(|| write(&file, text, KEY_MODE));
             failures.report(written, "failed to record the cluster's members");
         }
         sleep(MEMBERS_CHECK_EVERY).await;

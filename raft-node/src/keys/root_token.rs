@@ -3,6 +3,7 @@
 //!
 //! Each line is a token, and all of them are accepted. A running node reloads the file when it changes.
 
+use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -11,6 +12,7 @@ use quorate_api::RootToken;
 use quorate_cli::global::token_lines;
 use quorate_client::secret;
 
+use super::digests;
 use crate::config::InvalidConfig;
 
 /// The environment variable that is used if no token file is given.
@@ -30,7 +32,18 @@ pub fn find(file: Option<&Path>, variable: Option<String>) -> Result<Option<Root
     };
     let tokens = tokens.map_err(InvalidConfig)?;
     tokens[0].accept_only(&tokens);
+    digests::set(digests::ROOT_TOKEN, digest(&tokens));
     Ok(tokens.into_iter().next())
+}
+
+/// Returns the digest that a node with this file would publish.
+pub(crate) fn digest_of_file(path: &Path) -> anyhow::Result<u16> {
+    read(path).map(|tokens| digest(&tokens)).map_err(anyhow::Error::msg)
+}
+
+fn digest(tokens: &[RootToken]) -> u16 {
+    let texts: BTreeSet<&str> = tokens.iter().map(RootToken::text).collect();
+    digests::of(Vec::from_iter(texts).join("\n"))
 }
 
 fn read(path: &Path) -> Result<Vec<RootToken>, String> {
@@ -105,6 +118,7 @@ impl Watch {
         match &reading {
             Ok(tokens) => {
                 self.root.accept_only(tokens);
+                digests::set(digests::ROOT_TOKEN, digest(tokens));
                 tracing::info!(tokens = tokens.len(), "loaded the root tokens from the file");
             }
             Err(why) => tracing::warn!(

@@ -9,8 +9,8 @@ use tokio::sync::mpsc;
 
 use crate::config::Config;
 use crate::enrolment::admission::REQUESTS_MAX;
-use crate::keys::Keys;
 use crate::keys::dir::KeyOptions;
+use crate::keys::{Keys, digests};
 use crate::peers::tls::Tls;
 use crate::peers::transport::{BoxLink, SharedTransport, Tcp};
 
@@ -25,6 +25,7 @@ pub(super) struct Encryption {
 
 impl Encryption {
     pub(super) fn open(config: &Config, keys: Option<KeyOptions>, registry: &Registry) -> anyhow::Result<Self> {
+        digests::register(registry)?;
         let (tls, metrics) = (&config.tls, TlsMetrics::new(registry));
         let open = |files| ServerTls::open_for_url(&config.advertise_client_url, files, tls.optional, metrics.clone());
         let client = tls.client.as_ref().map(open).transpose();

@@ -318,7 +318,8 @@ async fn read_body(answer: &mut Response, body: &mut Vec<u8>, bytes_max: usize) 
 }
 
 /// Parses `Retry-After`, which holds seconds or a date. Returns `None` if it is invalid or the date has passed.
-fn parse_retry_after(retry_after: &str, now: Timestamp) -> Option<Duration> {
+#[doc(hidden)]
+pub fn parse_retry_after(retry_after: &str, now: Timestamp) -> Option<Duration> {
     if let Ok(seconds) = retry_after.parse() {
         return Some(Duration::from_secs(seconds));
     }

@@ -104,7 +104,7 @@ async fn the_doctor_names_each_mistake_and_nothing_else() {
         export QUORATE_FILE_QUOTA=12345 QUORATE_DISK_FREE_MIN=1000000000000000 QUORATE_ROOT_TOKEN=another-root-token-of-32-characters";
     std::fs::write(folder.path().join("3"), mistakes).unwrap();
     cluster.restart(3).unwrap();
-    let mut expected = vec!["setting", "token 3", "open_files 3", "disk 3"];
+    let mut expected = vec!["setting", "key", "token 3", "open_files 3", "disk 3"];
     if cluster.has_movable_clocks().is_ok() {
         cluster.set_clock(2, 3600).unwrap();
         expected.push("clock 2");

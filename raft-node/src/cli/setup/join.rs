@@ -13,6 +13,7 @@ use quorate_state_machine::VERSION_MAX;
 use raft_node::enrolment::protocol::{self, Addresses, Answer, Grant, Refusal, Request, file_settings};
 use raft_node::enrolment::roster::{ROSTER_KEY, Roster};
 use raft_node::enrolment::token::{Role, TEXT_BYTES_MAX, Token};
+use raft_node::keys::checksum;
 use raft_node::keys::dir::{
     CA_CERTIFICATE, CA_KEY, HTTPS_CERTIFICATE, JOINED, Joined, MEMBERS, NODE_CERTIFICATE, joined,
 };
@@ -210,7 +211,7 @@ impl Applicant<'_> {
         };
         // The claim is on the disk first, because the answer may be lost.
         let is_first_attempt = !layout.keys.join(JOINED).exists();
-        write(JOINED, &json!(progress).to_string())?;
+        write(JOINED, &checksum::add_to_json(&json!(progress).to_string()))?;
         let answer = self.ask(Some(addresses)).await;
         if is_first_attempt && matches!(answer, Err(Failure::Detected(409, ..))) {
             drop(std::fs::remove_file(layout.keys.join(JOINED)).and_then(|()| std::fs::remove_dir(&layout.keys)));

@@ -15,7 +15,8 @@ use super::Findings;
 use crate::clock::wall_ms;
 use crate::config::{Config, PeerFiles};
 use crate::keys::authority::Authority;
-use crate::keys::dir::{KeyOptions, add_known_members};
+use crate::keys::dir::{HTTPS_CERTIFICATE, KeyOptions, add_known_members};
+use crate::keys::{chain, https};
 use crate::peers::client_urls::trust;
 use crate::peers::tls::check_files;
 
@@ -35,6 +36,21 @@ pub(super) fn check(config: &Config, keys: Option<&KeyOptions>, findings: &mut F
     if let Some(keys) = keys {
         let usable = add_known_members(&mut config.clone(), &keys.dir).and_then(|()| Authority::open(&keys.dir));
         findings.record_error("keys-dir", usable.map_err(|error| format!("{error:#}")));
+        if let Some(Err(error)) = keys
+            .acme
+            .as_ref()
+            .and_then(|acme| acme.ca_file.as_deref())
+            .map(chain::check_file)
+        {
+            findings.warn(format!("acme-ca-file: {error:#}"));
+        }
+        // The node starts without this certificate, and fetches it from the others.
+        let file = keys.dir.join(HTTPS_CERTIFICATE);
+        if let Some(domain) = keys.domain.as_ref().filter(|_| file.exists())
+            && let Err(error) = https::check_file(&file, domain)
+        {
+            findings.warn(format!("keys-dir: {}: {error:#}", file.display()));
+        }
     } else if let Some(files) = &config.tls.peer {
         peer(config.id, files, findings);
     }
