@@ -37,6 +37,8 @@ pub mod planted;
 pub mod policy;
 mod released;
 #[doc(hidden)]
+pub mod settings;
+#[doc(hidden)]
 pub mod undo;
 
 pub use accounts::blocks::{BlockUser, ListBlocked};

@@ -8,7 +8,7 @@ from imports import COMMENT, TESTS, Module, module_of, paths_of
 # The top-level modules of each floor, from the bottom up.
 FLOORS = [
     "engine attributes entity fields ids limits names planted",
-    "accounts policy enforcement backups",
+    "accounts policy enforcement backups settings",
     "access",
     "chat bucket_files",
     "moderation",

@@ -195,6 +195,31 @@ pub(crate) fn is_app<V: View + ?Sized>(read: &Reader<'_, V>, who: &Authenticated
         .is_some_and(|it| it.rotation.0.client.is_some()))
 }
 
+/// Refuses a caller who may not be the user in person: a key, an app, a lent session, or a session that is neither new
+/// nor confirmed.
+pub(crate) fn check_in_person<V: View>(context: &Context<'_, V>) -> Result<(), Stop> {
+    let (token, _) = context.caller.session.ok_or(AccountRefusal::OnlyInPage)?;
+    if is_app(&context.read(), &context.caller)? {
+        return Err(AccountRefusal::OnlyInPage.into());
+    }
+    check_recent(context, &sessions::require_valid(context, token)?)
+}
+
+/// Like [`check_in_person`], for a session that does not belong to an app.
+pub(crate) fn check_recent<V: View>(context: &Context<'_, V>, session: &SessionRow) -> Result<(), Stop> {
+    let terms = session.terms.0;
+    if terms.is_key || session.grantor.0.is_some() || session.service.0.is_some() {
+        return Err(AccountRefusal::OnlyInPage.into());
+    }
+    let has_factor = factors::of_user(&context.read(), session.user)?.is_some();
+    let is_new = context.wall_ms.saturating_sub(session.created_at_ms) < CONFIRMED_MS;
+    let is_recent = is_new || terms.confirmed_until_ms > context.now_ms();
+    match is_recent && (terms.is_verified || !has_factor) {
+        true => Ok(()),
+        false => Err(AccountRefusal::ConfirmationNeeded { has_factor }.into()),
+    }
+}
+
 fn check_confirmed<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<(), Stop> {
     let terms = sessions::own_terms(read, who)?;
     let has_factor = factors::of_user(read, who.id)?.is_some();

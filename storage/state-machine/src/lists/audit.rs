@@ -6,6 +6,7 @@ use crate::accounts::identities::Identity;
 use crate::engine::version::{AUDIT, POLICY, REPAIRS, STAYS};
 use crate::entity::{Role, UserRole};
 use crate::ids::{Revision, Seq, UserId};
+use crate::settings::SETTINGS;
 
 macro_rules! actions {
     ($($(#[$attribute:meta])* $action:ident = $name:literal;)*) => {
@@ -144,6 +145,8 @@ actions! {
     ConfirmAddress = "mail.confirm";
     #[doc(hidden)]
     PreferLeaders = "cluster.prefer";
+    #[doc(hidden)]
+    ChangeSettings = "setting.change";
 }
 
 impl AuditAction {
@@ -153,8 +156,10 @@ impl AuditAction {
             AUDIT
         } else if self as u32 <= Self::DeleteAppService as u32 {
             POLICY
-        } else {
+        } else if self as u32 <= Self::PreferLeaders as u32 {
             REPAIRS
+        } else {
+            SETTINGS
         }
     }
 }

@@ -109,6 +109,7 @@ use crate::moderation::retention::TrimRoom;
 use crate::policy::invites::SetInvitePolicy;
 use crate::policy::strict::UpdateStrictPolicy;
 use crate::policy::{Policy, UpdatePolicy};
+use crate::settings::ChangeSettings;
 use crate::undo::{self, ExpireDeletions, SetUndo, Undelete};
 
 /// Expands a marker in the list of commands: `keyed` for a command that accepts an idempotency key, and `once` for one
@@ -502,6 +503,8 @@ commands! {
     FinishDeletion -> Changed, once;
     #[doc(hidden)]
     PruneRows -> Swept, once;
+    #[doc(hidden)]
+    ChangeSettings -> Changed, once;
 }
 
 impl Command {

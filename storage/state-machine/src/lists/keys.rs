@@ -136,6 +136,7 @@ use crate::policy::Policy as PolicyRow;
 use crate::policy::invites::{InvitePolicyRow, NewcomerRow};
 use crate::policy::look_alikes::{LookAlikeBackfillRow, LookAlikeRow};
 use crate::policy::quota::QuotaRow;
+use crate::settings::SettingsRow;
 use crate::undo::members::{RoomTaskRow, UserTaskRow};
 use crate::undo::renaming::RenamingRow;
 use crate::undo::{DeletionRow, UndoRow};
@@ -732,6 +733,9 @@ keys! {
     /// Whether all nodes must run with accounts on.
     #[doc(hidden)]
     Enforcement {} = 0x5e, EnforcementRow = 8, Nothing;
+    /// The settings of the cluster.
+    #[doc(hidden)]
+    Settings {} = 265, SettingsRow, Nothing;
 
     /// A file content, keyed by its digest.
     Content { digest: Digest } = 0x70, ContentRow = 140, Nothing;

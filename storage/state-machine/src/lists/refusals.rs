@@ -385,6 +385,10 @@ pub enum Refusal {
     Matrix(MatrixRefusal),
     #[doc(hidden)]
     ShareUsed(Total),
+    #[doc(hidden)]
+    SettingsChanged,
+    #[doc(hidden)]
+    SettingsTooLarge,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -450,6 +454,8 @@ pub enum PrivilegedAction {
     UserGroups,
     #[doc(hidden)]
     Mail,
+    #[doc(hidden)]
+    Settings,
 }
 
 impl Refusal {
@@ -550,6 +556,7 @@ impl Refusal {
             | Refusal::TooManyCandidates { .. } => Code::RateLimited,
             Refusal::InOperation { refusal, .. } => refusal.code(),
             Refusal::ShareUsed(total) => total.code(),
+            Refusal::SettingsChanged | Refusal::SettingsTooLarge => Code::Conflict,
             Refusal::Queue(refusal) => refusal.code(),
             Refusal::Moderation(refusal) => refusal.code(),
             Refusal::Chat(refusal) => refusal.code(),
@@ -789,6 +796,8 @@ impl Refusal {
                 format!("you have reached the limit on {what}, which is {limit} a {period}: try again in {wait_s} s")
             }
             Refusal::ShareUsed(total) => total.text(),
+            Refusal::SettingsChanged => "somebody else has just changed the settings: try again".to_owned(),
+            Refusal::SettingsTooLarge => crate::settings::too_large(),
             older => format_1::text(older),
         }
     }
@@ -883,6 +892,7 @@ impl PrivilegedAction {
             PrivilegedAction::UserGroups => "only admins and root may change groups of users",
             PrivilegedAction::PushApps => "only admins and root may see, change or test the apps for phones",
             PrivilegedAction::Mail => "only admins and root may see, change or test the SMTP server",
+            PrivilegedAction::Settings => "only admins and root may see or change the settings",
             PrivilegedAction::Undo => "only admins and root may see and undo deletions",
             PrivilegedAction::EraseDisks => "only admins and root may erase deleted data from the disks",
             PrivilegedAction::Notify => "only a node may send notifications",

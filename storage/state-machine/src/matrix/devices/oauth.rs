@@ -3,7 +3,7 @@
 //! The rules know a code only by its hash. That hash also covers the client, its redirect URI and its PKCE challenge.
 
 use super::{EditDevices, LABEL_PREFIX, session_label};
-use crate::accounts::confirmation::CONFIRMED_MS;
+use crate::accounts::confirmation::{self, CONFIRMED_MS};
 use crate::accounts::factors;
 use crate::accounts::issuers::logout;
 use crate::accounts::refusal::AccountRefusal;
@@ -112,18 +112,10 @@ impl Rules for Approve {
 fn check_approver<V: View>(context: &Context<'_, V>) -> Result<TokenHash, Stop> {
     let (token, _) = context.caller.session.ok_or(Refusal::AskedWithoutSession)?;
     let session = sessions::require_valid(context, token)?;
-    let terms = session.terms.0;
-    let is_app = session.device.is_some_and(|label| label.starts_with(LABEL_PREFIX));
-    if is_app || terms.is_key || session.grantor.0.is_some() || session.service.0.is_some() {
+    if (session.device.as_ref()).is_some_and(|label| label.starts_with(LABEL_PREFIX)) {
         return Err(AccountRefusal::OnlyInPage.into());
     }
-    let has_factor = factors::of_user(&context.read(), session.user)?.is_some();
-    let is_new = context.wall_ms.saturating_sub(session.created_at_ms) < CONFIRMED_MS;
-    let is_recent = is_new || terms.confirmed_until_ms > context.now_ms();
-    match is_recent && (terms.is_verified || !has_factor) {
-        true => Ok(token),
-        false => Err(AccountRefusal::ConfirmationNeeded { has_factor }.into()),
-    }
+    confirmation::check_recent(context, &session).map(|()| token)
 }
 
 fn add_code<V: View>(context: &mut Context<'_, V>, hash: TokenHash, approver: TokenHash) -> Result<(), Fatal> {

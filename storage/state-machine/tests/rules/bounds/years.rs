@@ -24,7 +24,8 @@ const KEPT: &str =
 /// The kinds that the company never writes. A new kind must be used there, or be listed here with its reason.
 const UNWRITTEN: &[(&str, &str)] = &[
     (
-        "Auditors DiskErasure FileLocation Backups Enforcement AppServices Skipped PushApp Bridge ServiceProgress Place",
+        "Auditors DiskErasure FileLocation Backups Enforcement AppServices Skipped PushApp Bridge ServiceProgress Place \
+         Settings",
         "settings, of which there is one or a bounded number",
     ),
     (
