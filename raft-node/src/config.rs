@@ -249,12 +249,6 @@ impl Config {
                 "root-token-file or QUORATE_ROOT_TOKEN: required with --auth on, because the administrator needs a token"
             );
         }
-        if !(SESSION_TTL_MS_MIN..=SESSION_TTL_MS_MAX).contains(&self.accounts.session_ttl_ms) {
-            refuse!(
-                "session-ttl: {} ms is not between {SESSION_TTL_MS_MIN} and {SESSION_TTL_MS_MAX}",
-                self.accounts.session_ttl_ms
-            );
-        }
         if !self.accounts.enforced && !self.insecure_listen && !self.listens_on_loopback() {
             refuse!(
                 "client-addr: {} is not a loopback address; without accounts anyone who reaches it is the \
@@ -277,26 +271,7 @@ impl Config {
         if self.log_age_max_s == 0 {
             refuse!("log-age-max-s: must not be zero");
         }
-        if self.journal_age_max_s == 0 {
-            refuse!("journal-age-max-s: must not be zero");
-        }
-        if self.journal_changes_max == 0 {
-            refuse!("journal-changes-max: must not be zero");
-        }
-        for (name, value) in [
-            ("user-rate-limit", self.user_rate_limit),
-            ("user-rate-burst", self.user_rate_burst),
-        ] {
-            if value > USER_RATE_MAX {
-                refuse!("{name}: {value} is more than {USER_RATE_MAX}");
-            }
-        }
-        if self.file_bytes_max == 0 {
-            refuse!("file-bytes-max: must not be zero");
-        }
-        if self.user_rate_burst > 0 && self.user_rate_limit == 0 {
-            refuse!("user-rate-burst: requires user-rate-limit");
-        }
+        self.check_shared()?;
         let heartbeat = self.heartbeat_interval_ms;
         let (min, max) = (self.election_timeout_min_ms, self.election_timeout_max_ms);
         if !(VERSION_MIN..=VERSION_MAX).contains(&self.cluster_version_max) {
@@ -318,6 +293,38 @@ impl Config {
             refuse!(
                 "election-timeout-min-ms: {min} is less than {HEARTBEATS_PER_ELECTION} times heartbeat-interval-ms, {heartbeat}"
             );
+        }
+        Ok(())
+    }
+
+    /// Checks the settings that the cluster can hold too.
+    #[doc(hidden)]
+    pub fn check_shared(&self) -> Result<(), InvalidConfig> {
+        if !(SESSION_TTL_MS_MIN..=SESSION_TTL_MS_MAX).contains(&self.accounts.session_ttl_ms) {
+            refuse!(
+                "session-ttl: {} ms is not between {SESSION_TTL_MS_MIN} and {SESSION_TTL_MS_MAX}",
+                self.accounts.session_ttl_ms
+            );
+        }
+        if self.journal_age_max_s == 0 {
+            refuse!("journal-age-max-s: must not be zero");
+        }
+        if self.journal_changes_max == 0 {
+            refuse!("journal-changes-max: must not be zero");
+        }
+        for (name, value) in [
+            ("user-rate-limit", self.user_rate_limit),
+            ("user-rate-burst", self.user_rate_burst),
+        ] {
+            if value > USER_RATE_MAX {
+                refuse!("{name}: {value} is more than {USER_RATE_MAX}");
+            }
+        }
+        if self.file_bytes_max == 0 {
+            refuse!("file-bytes-max: must not be zero");
+        }
+        if self.user_rate_burst > 0 && self.user_rate_limit == 0 {
+            refuse!("user-rate-burst: requires user-rate-limit");
         }
         Ok(())
     }

@@ -38,6 +38,8 @@ pub mod repair;
 #[doc(hidden)]
 pub mod s3;
 mod search;
+#[doc(hidden)]
+pub mod settings;
 mod skipping;
 
 pub mod tasks;

@@ -10,7 +10,7 @@ use crate::chat::{
     check, edit, export, file, history, inbox, later, mentions, moderation, pins, previews, reactions, receipts,
     redact, revisions, room, search, send, tail, threads,
 };
-use crate::cluster::{doctor, enforcement, matrix, status};
+use crate::cluster::{doctor, enforcement, matrix, settings, status};
 use crate::global::{DEFAULT_TIMEOUT, Global, UNATTENDED_TIMEOUT, block_on};
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
@@ -116,6 +116,10 @@ pub enum ClientCommand {
     /// Show and change what users and guests may do (admins only)
     #[command(subcommand)]
     Policy(policy::Policy),
+    /// Show and change the settings that all nodes share, and the company's login (admins only)
+    #[command(subcommand)]
+    #[doc(hidden)]
+    Setting(settings::Setting),
     /// Show and change whether all nodes must require authentication (admins only)
     #[command(subcommand)]
     Auth(enforcement::Auth),
@@ -163,6 +167,7 @@ impl ClientCommand {
                 let global = Global { token, ..global };
                 block_on(user.run(global.client(DEFAULT_TIMEOUT)?, output))
             }
+            Self::Setting(setting) => block_on(setting.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Auth(auth) => block_on(auth.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Mail(mail) => block_on(mail.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Matrix(matrix) => block_on(matrix.run(global.client(DEFAULT_TIMEOUT)?, output)),

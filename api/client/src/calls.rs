@@ -11,6 +11,7 @@ mod disk_erasure;
 mod enforcement;
 mod file_store;
 mod matrix;
+mod settings;
 mod undo;
 
 use std::time::Duration;
@@ -25,6 +26,7 @@ pub use self::disk_erasure::*;
 pub use self::enforcement::*;
 pub use self::file_store::*;
 pub use self::matrix::*;
+pub use self::settings::*;
 pub use self::undo::*;
 
 /// Converts a duration to whole milliseconds. Returns `None` if it is less than 1 ms.

@@ -313,7 +313,7 @@ impl Call<'_> {
 
     /// Asks for a token, unless anybody could sign up and would then have the right.
     pub(crate) async fn require_token_unless(&self, has_right: fn(Rights) -> bool) -> Result<(), Error> {
-        let could_sign_up = self.lacks_token() && self.service.accounts.sign_up_open;
+        let could_sign_up = self.lacks_token() && self.service.settings().sign_up_open;
         if could_sign_up
             && self
                 .read_public(false, |state| Ok(has_right(state.user_rights()?)))

@@ -53,7 +53,7 @@ pub(crate) async fn check(call: &Call<'_>) -> Result<Authentication, Error> {
     }
     // The issuer must not replace a code that the user can type.
     let needs_code = methods.has_password && methods.has_factor;
-    let has_sso = methods.has_identity && !needs_code && call.service.issuers.clients().next().is_some();
+    let has_sso = methods.has_identity && !needs_code && call.service.settings().issuers.clients().next().is_some();
     let stages = [(PASSWORD_STAGE, methods.has_password), (SSO_STAGE, has_sso)].into_iter();
     let flows: Value = stages
         .filter(|(_, has)| *has)

@@ -134,7 +134,7 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
         .as_ref()
         .map_or(token.is_some(), |it| it.stored.registration.is_rate_limited);
     let mut must_refresh = false;
-    if service.user_rate.limiter.is_some() && is_limited {
+    if service.user_rate.is_limited() && is_limited {
         let key = service.rate_key(claimed()).await;
         if let Err(error) = service.user_rate.check(key.as_ref()) {
             // Anybody can use up the rate of unknown tokens. An expired access token then counts as no token.

@@ -69,10 +69,10 @@ pub(crate) fn keep_signed_in(route: &str, mut error: Response) -> Response {
 }
 
 /// Returns the address of the chat page.
-fn public_url<'a>(call: &Call<'a>) -> Result<&'a str, Error> {
+fn public_url(call: &Call<'_>) -> Result<String, Error> {
     let is_secure = |url: &str| Url::parse(url).is_ok_and(|url| url.scheme() == "https" || is_loopback(&url));
-    match call.service.public_url.as_deref() {
-        Some(url) if is_secure(url) => Ok(url),
+    match call.service.settings().public_url.as_deref() {
+        Some(url) if is_secure(url) => Ok(url.to_owned()),
         _ => Err(not_offered("OAuth needs a `--public-url` with https")),
     }
 }

@@ -1,7 +1,7 @@
 //! The configuration of the service and of the client protocols that are built on it. Each limit is documented with its
 //! reason.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use prometheus::Registry;
@@ -37,6 +37,9 @@ pub struct ServiceOptions {
     pub sign_in_rate: SignInRate,
     /// Further settings of issuers, by their `iss`.
     pub issuers: BTreeMap<String, IssuerOptions>,
+    /// The issuers, by their `iss`, that are settings of the cluster. They obey [`Accounts::outgoing_allowed`].
+    #[doc(hidden)]
+    pub stored_issuers: BTreeSet<String>,
     pub turn: TurnServers,
     /// Whether the page uses only its own origin, because browsers do not trust the certificates at the nodes' URLs.
     #[doc(hidden)]

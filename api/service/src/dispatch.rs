@@ -167,7 +167,7 @@ impl Service {
         options: WriteOptions,
         path_and_query: &str,
     ) -> Result<Committed<Done>, Error> {
-        if rooms::is_reserved(&self.issuers, &envelope.command) {
+        if rooms::is_reserved(&self.settings.load().issuers, &envelope.command) {
             let checked = rooms::check_creator(self, &envelope.caller, path_and_query, options.deadline);
             Box::pin(checked).await?;
         }

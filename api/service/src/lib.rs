@@ -34,6 +34,8 @@ pub mod push;
 pub mod replica;
 mod scheduled;
 mod service;
+#[doc(hidden)]
+pub mod settings;
 mod steps;
 pub mod sync;
 #[doc(hidden)]

@@ -15,6 +15,7 @@ use quorate_state_machine::{
 use tokio::sync::{broadcast, watch};
 
 use crate::files::store::SharedFileStore;
+use crate::settings::NodeSettings;
 
 pub type SharedReplica = Arc<dyn Replica>;
 
@@ -241,6 +242,12 @@ pub trait Replica: Send + Sync + 'static {
     #[doc(hidden)]
     fn backup_progress(&self, _since: Revision) -> BoxFuture<'_, BackupProgress> {
         Box::pin(async { BackupProgress::default() })
+    }
+
+    /// Returns what checks and lists the cluster's settings. By default there is nothing, and they cannot be changed.
+    #[doc(hidden)]
+    fn settings(&self) -> Option<&dyn NodeSettings> {
+        None
     }
 
     /// Returns the store for file contents. By default there is none, and files cannot be uploaded.

@@ -3,6 +3,7 @@
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, Weak};
 
+use arc_swap::ArcSwap;
 use quorate_state_machine::UserId;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
@@ -29,6 +30,7 @@ use crate::outgoing::Outgoing;
 use crate::previews::Fetcher;
 use crate::push::{self, Push};
 use crate::replica::SharedReplica;
+use crate::settings::Settings;
 use crate::sync::hub::{Encoding, Hub};
 use crate::sync::presence::{self, Presence};
 use crate::sync::signals;
@@ -36,6 +38,8 @@ use crate::sync::streaming::Tails;
 use crate::turn::TurnServers;
 
 /// A node's service. There is one for all protocols, so that they share each limit and each background task.
+///
+/// The public fields keep the values of the start. `settings()` has those that the cluster can change.
 pub struct Service {
     pub replica: SharedReplica,
     pub limits: Limits,
@@ -46,8 +50,6 @@ pub struct Service {
     pub issuers: Issuers,
     /// See [`ServiceOptions::public_url`].
     pub public_url: Option<String>,
-    #[doc(hidden)]
-    pub support_page: Option<String>,
     #[doc(hidden)]
     pub hides_node_urls: bool,
     #[doc(hidden)]
@@ -67,6 +69,7 @@ pub struct Service {
     pub audit: Arc<Audit>,
     /// Cancelled when the server begins to shut down, which ends all streams.
     pub closing: CancellationToken,
+    pub(crate) settings: ArcSwap<Settings>,
     pub(crate) cut_off: Arc<Notify>,
     /// See [`Self::check_contact`].
     pub(crate) refuses_users: AtomicBool,
@@ -102,7 +105,7 @@ impl Service {
         let previews = Fetcher::new(&options.preview_allowed, options.outgoing_proxy.clone());
         let outgoing = Arc::new(Outgoing::new(
             &accounts.outgoing_allowed,
-            options.outgoing_proxy,
+            options.outgoing_proxy.clone(),
             &limits,
         ));
         let contact = accounts.push_contact.clone();
@@ -115,12 +118,13 @@ impl Service {
         );
         let checks = Checks::new(&registry);
         let metrics = Metrics::new(registry);
+        let issuers = Issuers::new(&accounts.issuers, &options.issuers);
         let service = Arc::new(Self {
+            settings: ArcSwap::from_pointee(Settings::new(&limits, &accounts, &options, issuers.clone())),
             hasher: Hasher::new(),
             sign_ins: SignInLimiter::new(options.sign_in_rate),
-            issuers: Issuers::new(&accounts.issuers, &options.issuers),
+            issuers,
             public_url: options.public_url,
-            support_page: options.support_page,
             hides_node_urls: options.hides_node_urls,
             guards_metrics: options.guards_metrics,
             turn: options.turn,

@@ -73,8 +73,8 @@ pub(crate) fn caller(accounts: &Accounts, headers: &HeaderMap) -> Result<Result<
 }
 
 /// Returns whether a request to create a user is an open sign-up by an unauthenticated caller.
-pub(crate) fn is_sign_up(accounts: &Accounts, headers: &HeaderMap) -> bool {
-    accounts.enforced && accounts.sign_up_open && !headers.contains_key(header::AUTHORIZATION)
+pub(crate) fn is_sign_up(service: &Service, headers: &HeaderMap) -> bool {
+    service.accounts.enforced && service.settings().sign_up_open && !headers.contains_key(header::AUTHORIZATION)
 }
 
 /// Extracts the token from a `Bearer` header value (RFC 6750). The scheme is case-insensitive.

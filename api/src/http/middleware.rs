@@ -174,7 +174,7 @@ async fn authenticate_before_parsing(call: &Call) -> Result<(), Problem> {
     let headers = &call.parts.headers;
     let needs_no_caller = match call.operation.rate {
         RatePolicy::SignIn | RatePolicy::SecretUrl => true,
-        RatePolicy::SignUp => credentials::is_sign_up(&call.app.accounts, headers),
+        RatePolicy::SignUp => credentials::is_sign_up(&call.app, headers),
         RatePolicy::User | RatePolicy::UserOrLink | RatePolicy::Unlimited => false,
     };
     if call.body.len() <= HUGE_BYTES || needs_no_caller {

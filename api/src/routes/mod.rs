@@ -98,8 +98,10 @@ impl Table {
         let operation = Arc::new(operation.finish(self.tag));
         assert_eq!(
             operation.class == Some(Class::Admin),
-            operation.path.starts_with("/v1/cluster") || operation.path.starts_with("/v1/backup"),
-            "exactly the routes for the cluster and for backups are administrative: {}",
+            ["/v1/cluster", "/v1/backup", "/v1/settings"]
+                .iter()
+                .any(|start| operation.path.starts_with(start)),
+            "exactly the routes for the cluster, its backups and its settings are administrative: {}",
             operation.path
         );
         let method = MethodFilter::try_from(operation.method.clone()).expect("operations use standard HTTP methods");

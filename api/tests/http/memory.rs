@@ -15,6 +15,7 @@ use quorate_service::replica::{
     AdminError, Backup, BackupFile, ChangeKind, ChangeStep, ClusterNode, ClusterStatus, Level, MembershipChange,
     NewNode, NodeStatus, RaftState, ReadOptions, Replica, ReplicaError, Verification, WriteOptions, WriteResult,
 };
+use quorate_service::settings::{Comparison, NodeSettings, Prepared};
 use quorate_state_machine::accounts::mail::server::has_mail;
 use quorate_state_machine::backups::{Plan, ScheduleBackups};
 use quorate_state_machine::bus::hooks;
@@ -25,6 +26,7 @@ use quorate_state_machine::engine::rejection::Fatal;
 use quorate_state_machine::engine::view::{View, Visitor};
 use quorate_state_machine::feeds::{audit, journal};
 use quorate_state_machine::moderation::checks;
+use quorate_state_machine::settings::{Changes, Values};
 use quorate_state_machine::{
     AnyQuery, Caller, Command, Conditions, EntryMeta, Envelope, Epoch, GetLock, GetPosition, Lock, Memory, MemoryView,
     NewEpoch, Outcome, Overlay, Position, Query, QueryResult, RaiseVersion, Revision, RunId, SpaceId, Tick, Topic,
@@ -355,6 +357,24 @@ impl MemoryReplica {
     }
 }
 
+/// Accepts every setting. The parsers are part of the program, and have their tests there.
+struct AnySettings;
+
+impl NodeSettings for AnySettings {
+    fn prepare(&self, _: &Values, asked: &Changes) -> Result<Prepared, String> {
+        let (changes, new_issuers) = (asked.clone(), Vec::new());
+        Ok(Prepared { changes, new_issuers })
+    }
+
+    fn list(&self, _: &Values, _: Revision, _: Instant) -> BoxFuture<'_, quorate_client::wire::ClusterSettings> {
+        Box::pin(async { Default::default() })
+    }
+
+    fn compare(&self, _: Instant) -> BoxFuture<'_, Result<Comparison, String>> {
+        Box::pin(async { Ok(Comparison::default()) })
+    }
+}
+
 impl Replica for MemoryReplica {
     fn write(&self, envelope: Envelope, options: WriteOptions) -> BoxFuture<'_, Result<WriteResult, ReplicaError>> {
         async move {
@@ -386,6 +406,10 @@ impl Replica for MemoryReplica {
 
     fn has_devices(&self) -> bool {
         self.notifies.load(Ordering::Relaxed) && push::has_devices(&self.state(), SpaceId::MAIN).unwrap()
+    }
+
+    fn settings(&self) -> Option<&dyn NodeSettings> {
+        Some(&AnySettings)
     }
 
     fn has_mail(&self) -> bool {

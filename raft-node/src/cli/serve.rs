@@ -1,11 +1,13 @@
 //! `quorate serve`: runs a node. Each setting can be given under the same name as a flag, an environment variable
 //! (`QUORATE_…`) or a key in a TOML file. Flags override the environment, and the environment overrides the file.
 //!
-//! [`settings`] declares the settings, and [`validation`] turns them into a node's configuration.
+//! [`settings`] declares the settings, and [`validation`] turns them into a node's configuration. [`stored`] reads
+//! those that the cluster holds.
 
 mod issuers;
 mod keys;
 pub(super) mod settings;
+pub(super) mod stored;
 #[cfg(test)]
 mod tests;
 mod validation;
@@ -13,6 +15,7 @@ mod variables;
 
 use std::num::NonZeroU8;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::{Output, escape_text};
@@ -25,9 +28,11 @@ use raft_node::keys::root_token;
 use raft_node::lifecycle::check::{self, Findings};
 use raft_node::lifecycle::logging::{self, Logging};
 use raft_node::lifecycle::{process, self_replacement};
+use raft_node::settings::SharedParser;
 
 use self::settings::logs::LogFormat;
 use self::settings::{Overrides, read_file};
+use self::stored::OwnSettings;
 
 const EXAMPLES: &str = "\
 Example (the first of three nodes; the others differ in id, addresses and directory):
@@ -40,7 +45,8 @@ Example (the first of three nodes; the others differ in id, addresses and direct
 Each setting can also be given as an environment variable (QUORATE_DATA_DIR for --data-dir) or as a
 key in the --config file (data_dir = \"data/node-1\"). Flags override the environment, and the
 environment overrides the file. An unknown key in the file is an error, and an unknown variable
-gets a warning.
+gets a warning. Settings that all nodes share can be stored in the cluster instead: see `quorate
+setting --help`.
 
 BYTES, SECONDS and MS (milliseconds) are plain numbers, without a unit. A flag that may be repeated
 takes comma-separated values in its variable, and a list in the file.";
@@ -74,6 +80,8 @@ impl Serve {
         let mut options = settings.run_options().map_err(invalid)?;
         let mut config = settings.into_config().map_err(invalid)?;
         config.tls.ca_file = ca_file;
+        let own = OwnSettings::new(&shared, &config, &options.service);
+        options.parser = Some(SharedParser(Arc::new(own)));
         if let Some(keys) = &mut options.keys {
             keys.shared_settings = shared.to_string();
         } else if options.replace_if_empty {

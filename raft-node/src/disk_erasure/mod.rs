@@ -30,6 +30,7 @@ use crate::consensus::Consensus;
 use crate::consensus::compaction::Compactor;
 use crate::files::Files;
 use crate::metrics::Register;
+use crate::settings::Current;
 use crate::tasks::run_blocking_io;
 
 /// How often a step checks a condition that it waits for.
@@ -45,8 +46,7 @@ pub(crate) struct Eraser {
     pub(crate) search: Option<Search>,
     pub(crate) log: DiskLog,
     pub(crate) dir: Arc<NodeDir>,
-    /// The value of `--erase-within`.
-    pub(crate) within: Duration,
+    pub(crate) in_force: Current,
     /// Cancelled when the process is about to exit and needs no more syncs of the state.
     pub(crate) exiting: CancellationToken,
 }
@@ -65,22 +65,28 @@ impl Eraser {
             self.progress.finish(Finished { request, installed });
         }
         let (consensus, eraser) = (self.consensus.clone(), Arc::new(self));
-        consensus.time.jumps.limit_wait(schedule::wait_max(eraser.within));
+        consensus.time.jumps.limit_wait(eraser.in_force.erasure_wait_max());
         consensus.spawn("scheduling erasures", eraser.clone().keep_schedule(overdue));
         consensus.spawn("expiring old data", eraser.clone().expire_aside());
         consensus.spawn("erasing deleted data", eraser.keep_erasing(rewritten_bytes));
         Ok(())
     }
 
+    /// Returns the value of `--erase-within`.
+    fn within(&self) -> Duration {
+        self.in_force.erase_within()
+    }
+
     /// Removes the data that a repair has set aside, also if nothing is written and so no erasure is requested.
     async fn expire_aside(self: Arc<Self>) {
+        let mut in_force = self.in_force.clone();
         loop {
-            if block_in_place(|| self.dir.aside_age()) > Some(self.within / 2)
+            if block_in_place(|| self.dir.aside_age()) > Some(self.within() / 2)
                 && let Err(error) = block_in_place(|| self.dir.remove_aside())
             {
                 tracing::warn!(%error, "failed to remove the data that a repair has set aside");
             }
-            sleep(self.within / 4).await;
+            in_force.sleep(self.within() / 4).await;
         }
     }
 

@@ -22,11 +22,12 @@ impl Eraser {
     /// Makes requests whenever this node leads, and updates the metric.
     pub(super) async fn keep_schedule(self: Arc<Self>, overdue: IntGauge) {
         while let Some(request) = self.next_poll().await {
+            self.consensus.time.jumps.limit_wait(self.in_force.erasure_wait_max());
             let (applied, finished) = (
                 *self.consensus.applied.borrow(),
                 Revision(self.progress.finished_erasure()),
             );
-            let is_old = erasure_age(&self.consensus, &request) >= self.within / 4;
+            let is_old = erasure_age(&self.consensus, &request) >= self.within() / 4;
             let has_missed_one = request.is_scheduled && finished < request.previous;
             overdue.set(i64::from(has_missed_one || is_old && finished < request.requested));
 
@@ -37,7 +38,7 @@ impl Eraser {
             let Some(purged_in) = self.expire_deletions().await else {
                 return;
             };
-            if erasure_age(&self.consensus, &request) >= interval(self.within, &request, purged_in)
+            if erasure_age(&self.consensus, &request) >= interval(self.within(), &request, purged_in)
                 && needs_another(&request, applied.revision)
             {
                 let mut command = EraseDisks::default();
@@ -53,7 +54,7 @@ impl Eraser {
     async fn expire_deletions(&self) -> Option<Revision> {
         let (applied, wall_ms) = (*self.consensus.applied.borrow(), self.consensus.time.now_ms());
         let command = ExpireDeletions {
-            within_ms_max: (self.within / 2).as_millis() as u64,
+            within_ms_max: (self.within() / 2).as_millis() as u64,
             is_disk_low: self.consensus.disk.is_any_voter_low(),
         };
         let (is_due, purged_in) = self.consensus.scan_or_stop(|view| {
@@ -78,7 +79,8 @@ impl Eraser {
     /// Returns when this node stops waiting for the backups and for nodes that catch up.
     pub(super) fn waits_end(&self, request: &DiskErasure) -> Instant {
         Instant::now()
-            + (self.turn(request) + wait_max(self.within)).saturating_sub(erasure_age(&self.consensus, request))
+            + (self.turn(request) + self.in_force.erasure_wait_max())
+                .saturating_sub(erasure_age(&self.consensus, request))
     }
 
     /// Returns the age of a request at which this node starts.
@@ -86,12 +88,8 @@ impl Eraser {
         let members = self.consensus.book.members();
         let is_earlier = |id: &&u64| request.is_scheduled && **id < self.consensus.book.id;
         let earlier = members.keys().filter(is_earlier);
-        (self.within / 8).mul_f64(earlier.count() as f64 / members.len().max(1) as f64)
+        (self.within() / 8).mul_f64(earlier.count() as f64 / members.len().max(1) as f64)
     }
-}
-
-pub(crate) fn wait_max(within: Duration) -> Duration {
-    within / 16
 }
 
 /// Returns the time from `request` to the next one.

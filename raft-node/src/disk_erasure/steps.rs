@@ -8,7 +8,6 @@ use std::time::Duration;
 use quorate_storage::block_in_place;
 use tokio::time::{Instant, sleep};
 
-use super::schedule::wait_max;
 use super::{CHECK_INTERVAL, Eraser};
 use crate::consensus::compaction::LogHold;
 use crate::files::FileHolds;
@@ -30,7 +29,7 @@ impl Eraser {
         let copies = "waiting for earlier backups and snapshot transfers";
         self.step(copies, || self.erase_checkpoints(waits_end)).await?;
 
-        let backups_wait = RECENT_UPLOADS_WAIT_MAX.min(wait_max(self.within));
+        let backups_wait = RECENT_UPLOADS_WAIT_MAX.min(self.in_force.erasure_wait_max());
         self.step("removing files", || self.files.erase_unreferenced(backups_wait))
             .await?;
         self.step("rewriting the search index", || self.erase_search()).await?;

@@ -160,6 +160,7 @@ impl<S: StateStore> Enrolment<S> {
         let certificate = https::read_intact(&self.keys.dir.join(HTTPS_CERTIFICATE));
         keys.extend(certificate.map(|text| (HTTPS_CERTIFICATE.to_owned(), text)));
         let mut settings: toml::Table = self.keys.shared_settings.parse()?;
+        self.settings.remove_stored(&mut settings);
         for (name, path) in file_settings(&mut settings) {
             files.insert(name.clone(), secret::read(path.as_ref()).map_err(anyhow::Error::msg)?);
             *path = name;

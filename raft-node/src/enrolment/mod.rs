@@ -25,11 +25,13 @@ use crate::consensus::reconfiguration::Reconfiguration;
 use crate::keys::dir::KeyOptions;
 use crate::peers::transport::BoxLink;
 use crate::readiness::Readiness;
+use crate::settings::Settings;
 
 pub(crate) struct Enrolment<S: StateStore> {
     pub(crate) consensus: Arc<Consensus<S>>,
     pub(crate) reconfiguration: Arc<Reconfiguration<S>>,
     pub(crate) readiness: Arc<Readiness<S>>,
+    pub(crate) settings: Arc<Settings<S>>,
     pub(crate) config: Config,
     pub(crate) keys: KeyOptions,
 }

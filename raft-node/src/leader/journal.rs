@@ -17,6 +17,7 @@ use crate::audit::delete_stale_cursors;
 use crate::config::Config;
 use crate::consensus::Consensus;
 use crate::consensus::internal_command::{INTERNAL_REQUEST_ID, internal_command};
+use crate::settings::Current;
 
 pub use super::with_core::keep_journal_bounded;
 
@@ -42,11 +43,30 @@ impl JournalBounds {
             changes_max: config.journal_changes_max,
         }
     }
+
+    fn check_interval(self) -> Duration {
+        CHECK_INTERVAL.min(self.age_max / 8)
+    }
+}
+
+/// Keeps the journal within the bounds that are in force.
+pub(crate) struct KeepJournal(pub(crate) Current);
+
+impl<S: StateStore> LeaderTask<S> for KeepJournal {
+    async fn pause(&mut self, _: &Consensus<S>) {
+        let interval = JournalBounds::of(&self.0.get().config).check_interval();
+        self.0.sleep(interval).await;
+    }
+
+    async fn turn(&mut self, consensus: &Arc<Consensus<S>>) -> bool {
+        let mut bounds = JournalBounds::of(&self.0.get().config);
+        bounds.turn(consensus).await
+    }
 }
 
 impl<S: StateStore> LeaderTask<S> for JournalBounds {
     async fn pause(&mut self, _: &Consensus<S>) {
-        tokio::time::sleep(CHECK_INTERVAL.min(self.age_max / 8)).await;
+        tokio::time::sleep(self.check_interval()).await;
     }
 
     async fn turn(&mut self, consensus: &Arc<Consensus<S>>) -> bool {

@@ -32,6 +32,7 @@ use crate::lifecycle::bootstrap_from_state::{SeedNode, bootstrap_with_progress};
 use crate::lifecycle::encryption::Encryption;
 use crate::lifecycle::join::JoinMode;
 use crate::lifecycle::port::Port;
+use crate::lifecycle::setting_gauges::SettingGauges;
 use crate::lifecycle::start::{Parts, start_in};
 use crate::lifecycle::supervisor::Supervisor;
 use crate::lifecycle::{descriptors, gauges, policy_warning, self_replacement, setting_gauges};
@@ -41,6 +42,7 @@ use crate::peers::transport::BoxListener;
 use crate::repair::Restart;
 use crate::repair::opening::Opening;
 use crate::repair::replacement::replace_if_damaged;
+use crate::settings::InForce;
 use crate::tasks::print_last_line;
 
 pub use crate::node::options::RunOptions;
@@ -159,13 +161,7 @@ async fn run_as(
     let registry = Registry::new();
     let encryption = Encryption::open(&config, options.keys.clone(), &registry)?;
 
-    let mut limits = Limits {
-        user_requests_per_s: config.user_rate_limit,
-        user_requests_burst: config.user_rate_burst,
-        file_bytes_max: config.file_bytes_max,
-        file_quota_bytes: config.file_quota,
-        ..Limits::for_connections(options.connections_max)
-    };
+    let mut limits = with_user_limits(Limits::for_connections(options.connections_max), &config);
     // Raise the open-file limit before opening the stores, because they use that limit to decide how many files to keep
     // open.
     descriptors::fit_limits(&mut limits);
@@ -179,7 +175,7 @@ async fn run_as(
         bail!(refusal);
     }
     let metrics = Metrics::new(&registry).context("failed to set up metrics")?;
-    setting_gauges::register(&config, &options, &registry).context("failed to set up the metrics of settings")?;
+    let shown = setting_gauges::register(&options, &registry).context("failed to set up the metrics of settings")?;
     let state = StateOptions {
         block_cache_bytes: usize::try_from(config.block_cache_bytes).context("block-cache-bytes")?,
         ..StateOptions::for_resources(quorate_storage::Resources::detect())
@@ -280,7 +276,7 @@ async fn run_as(
         node.search.get_or_init(|| indexer.search());
     }
     if !node.subjects.integrity.lacks_state {
-        let warning = policy_warning::warn_unless_chosen(consensus.clone(), config.accounts.clone());
+        let warning = policy_warning::warn_unless_chosen(consensus.clone(), node.subjects.settings.current());
         tokio::spawn(warning);
     }
     gauges::spawn(consensus.clone(), &on_disk, metrics, stalled, lines_dropped)?;
@@ -292,6 +288,7 @@ async fn run_as(
     };
     let drain_timeout = api.limits.shutdown_grace + DRAIN_MARGIN;
     let service = Service::start_with(node.clone(), api, options.service);
+    node.subjects.settings.listen(settings_listener(&service, shown));
     tokio::spawn(quorate_service::previews::leader::run(Arc::downgrade(&service)));
     if let Some(port) = metrics_port {
         let serving = serve_metrics(port.listen()?, Arc::downgrade(&service));
@@ -349,6 +346,29 @@ async fn run_as(
     state.sync().context("failed to flush the state database to disk")?;
     tracing::info!("node stopped");
     Ok(())
+}
+
+fn with_user_limits(limits: Limits, config: &Config) -> Limits {
+    Limits {
+        user_requests_per_s: config.user_rate_limit,
+        user_requests_burst: config.user_rate_burst,
+        file_bytes_max: config.file_bytes_max,
+        file_quota_bytes: config.file_quota,
+        ..limits
+    }
+}
+
+/// Returns a function that passes the settings in force on to the service and the metrics.
+fn settings_listener(service: &Arc<Service>, gauges: SettingGauges) -> impl Fn(&InForce) + Send + use<> {
+    // The service owns the node, which owns this function.
+    let service = Arc::downgrade(service);
+    move |new| {
+        gauges.show(new);
+        if let Some(service) = service.upgrade() {
+            let limits = with_user_limits(service.limits.clone(), &new.config);
+            service.change_settings(&limits, &new.config.accounts, &new.service);
+        }
+    }
 }
 
 fn spawn_http(

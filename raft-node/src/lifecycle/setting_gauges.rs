@@ -1,25 +1,37 @@
 //! Metrics that show how a node is set up, so that `quorate doctor` and alerts can compare the nodes.
 
-use prometheus::Registry;
+use prometheus::{IntGaugeVec, Registry};
 use quorate_api::{KeySource, Limits};
 use quorate_client::secret;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::config::Config;
+use crate::keys::dir::KeyOptions;
 use crate::lifecycle::descriptors;
 use crate::lifecycle::serve::RunOptions;
 use crate::metrics::{Register, gauge, root_token};
+use crate::settings::InForce;
 
-pub(crate) fn register(config: &Config, options: &RunOptions, registry: &Registry) -> prometheus::Result<()> {
+pub(crate) struct SettingGauges {
+    settings: IntGaugeVec,
+    keys: Option<KeyOptions>,
+}
+
+impl SettingGauges {
+    pub(crate) fn show(&self, in_force: &InForce) {
+        let all = shared_settings(in_force, self.keys.as_ref());
+        self.settings.reset();
+        for (name, value) in all {
+            self.settings.with_label_values(&[name, &value]).set(1);
+        }
+    }
+}
+
+pub(crate) fn register(options: &RunOptions, registry: &Registry) -> prometheus::Result<SettingGauges> {
     let settings = registry.gauges(
         "quorate_setting_info",
         "Always 1. The labels are a setting that must be the same on all nodes, and its value. A list is shown as a digest.",
         &["name", "value"],
     )?;
-    let erase_within = ("erase-within", format!("{}s", options.erase_within.as_secs()));
-    for (name, value) in shared_settings(config, options).into_iter().chain([erase_within]) {
-        settings.with_label_values(&[name, &value]).set(1);
-    }
     root_token::register(registry)?;
 
     let limit = registry.gauge("process_max_fds", "The limit of open files.")?;
@@ -27,19 +39,21 @@ pub(crate) fn register(config: &Config, options: &RunOptions, registry: &Registr
     let help = "The open file limit that the node needs. With a lower limit it admits fewer connections.";
     let wanted = descriptors::required_limit(&Limits::for_connections(options.connections_max));
     registry.gauge("quorate_fds_wanted", help)?.set(gauge(wanted));
-    Ok(())
+    let keys = options.keys.clone();
+    Ok(SettingGauges { settings, keys })
 }
 
 /// Returns the settings that must be equal on all nodes. Otherwise clients would see different behaviour depending on
 /// which node they ask, or which node leads.
-fn shared_settings(config: &Config, options: &RunOptions) -> Vec<(&'static str, String)> {
-    let (accounts, turn) = (&config.accounts, &options.service.turn);
+fn shared_settings(in_force: &InForce, keys: Option<&KeyOptions>) -> Vec<(&'static str, String)> {
+    let InForce { config, service, .. } = in_force;
+    let (accounts, turn) = (&config.accounts, &service.turn);
     let either = |is: bool, yes: &str, no: &str| if is { yes } else { no }.to_owned();
     let issuers = accounts.issuers.iter();
     let issuers = issuers.map(|issuer| format!("{} {:?} {:?}", issuer.issuer, issuer.audience, issuer.user_claim));
     // The digest is too short to reveal a secret.
     let details = accounts.issuers.iter().map(|issuer| {
-        let more = options.service.issuers.get(&issuer.issuer);
+        let more = service.issuers.get(&issuer.issuer);
         let client_secret = more.and_then(|more| Some(&more.client.as_ref()?.secret));
         let secret = match &issuer.keys {
             KeySource::Secret(saved) => Some(secret::without_additions(saved).unwrap_or_else(|| saved.clone())),
@@ -47,8 +61,8 @@ fn shared_settings(config: &Config, options: &RunOptions) -> Vec<(&'static str, 
         };
         format!("{more:?} {client_secret:?} {secret:?}")
     });
-    let public_url = options.service.public_url.as_deref().unwrap_or("unset");
-    let acme = options.keys.as_ref().and_then(|keys| keys.acme.as_ref());
+    let public_url = service.public_url.as_deref().unwrap_or("unset");
+    let acme = keys.and_then(|keys| keys.acme.as_ref());
     vec![
         ("auth", either(accounts.enforced, "on", "open")),
         ("sign-up", either(accounts.sign_up_open, "open", "closed")),
@@ -56,7 +70,11 @@ fn shared_settings(config: &Config, options: &RunOptions) -> Vec<(&'static str, 
         ("issuers", digest(issuers)),
         ("issuers (claims, roles or secrets)", digest(details)),
         ("public-url", public_url.to_owned()),
-        ("keys-dir", either(options.keys.is_some(), "set", "unset")),
+        ("support-page", digest(&service.support_page)),
+        ("push-contact", digest(&accounts.push_contact)),
+        ("sign-in-rate", service.sign_in_rate.per_s().to_string()),
+        ("erase-within", format!("{}s", in_force.erase_within.as_secs())),
+        ("keys-dir", either(keys.is_some(), "set", "unset")),
         ("acme-directory", digest(acme.map(|acme| &acme.directory))),
         ("turn-url", digest(&turn.urls)),
         ("turn-secret-file (its content)", digest(&turn.secret)),
@@ -64,7 +82,7 @@ fn shared_settings(config: &Config, options: &RunOptions) -> Vec<(&'static str, 
         ("cors-origin", digest(&accounts.cors_origins)),
         ("trusted-proxy", digest(&accounts.trusted_proxies)),
         ("outgoing-allow", digest(&accounts.outgoing_allowed)),
-        ("preview-allow", digest(&options.service.preview_allowed)),
+        ("preview-allow", digest(&service.preview_allowed)),
         ("tls-cert", either(config.tls.client.is_some(), "set", "unset")),
         ("peer-tls-cert", either(config.tls.peer.is_some(), "set", "unset")),
         ("tls-optional", either(config.tls.optional, "on", "off")),

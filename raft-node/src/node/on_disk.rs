@@ -22,7 +22,6 @@ use crate::config::Config;
 use crate::consensus::Consensus;
 use crate::consensus::reports::notes;
 use crate::disk_erasure::Eraser;
-use crate::disk_erasure::schedule::wait_max;
 use crate::enrolment::Enrolment;
 use crate::files::Files;
 use crate::keys::Keys;
@@ -32,6 +31,7 @@ use crate::readiness::{Readiness, enforcement};
 use crate::repair::opening::Mode;
 use crate::repair::{Restart, scrub};
 use crate::search::start_search;
+use crate::settings::Current;
 
 /// What a node with a data directory has in addition to its `Parts`.
 pub(crate) struct OnDisk {
@@ -71,6 +71,8 @@ impl OnDisk {
 
         node.consensus.proposer.follow_cpu_load();
 
+        node.settings.start();
+
         node.repair.start(dir.clone(), &self.mode, self.restart.clone());
         scrub::spawn(&node.verifier, &node.compactor, log, dir, config, options.repair, registry)
             .context("failed to set up the metrics of repairs")?;
@@ -83,6 +85,7 @@ impl OnDisk {
             keys.start(&node.consensus, config);
             Enrolment {
                 consensus: handle(), reconfiguration: node.reconfiguration.clone(), readiness: node.readiness.clone(),
+                settings: node.settings.clone(),
                 config: config.clone(), keys: keys.options.clone(),
             }.start(joins);
         }
@@ -91,28 +94,29 @@ impl OnDisk {
         let Some(files) = &node.files else { return Ok(running) };
         files.start();
 
-        running.indexer = start_search(config, &node.consensus, &node.erasure, dir, registry, metrics)?;
+        let in_force = node.settings.current().get();
+        running.indexer = start_search(&in_force.config, &node.consensus, &node.erasure, dir, registry, metrics)?;
 
         Node {
             consensus: handle(), scheduled: node.scheduled.clone(), verifier: node.verifier.clone(),
             readiness: node.readiness.clone(), files: files.clone(), log: log.clone(),
-            erase_within: options.erase_within, rewritten_ms: 0.into(), exiting: exiting.clone(),
+            in_force: node.settings.current(), rewritten_ms: 0.into(), exiting: exiting.clone(),
         }.start(registry).context("failed to set up the metrics of backups")?;
 
         Eraser {
             consensus: handle(), progress: node.erasure.clone(), compactor: node.compactor.clone(),
             files: files.clone(), search: running.indexer.as_ref().map(SearchIndexer::search), log: log.clone(),
-            dir: dir.clone(), within: options.erase_within, exiting,
+            dir: dir.clone(), in_force: node.settings.current(), exiting,
         }.start(registry).context("failed to set up the metrics of erasures")?;
 
         running.audit = Some(Audit::spawn(handle(), audit));
         Ok(running)
     }
 
-    pub(super) fn backup_settings(&self) -> Settings {
+    pub(super) fn backup_settings(&self, in_force: Current) -> Settings {
         Settings {
             key_file: self.options.backup_key_file.clone(),
-            erasure_wait_max: wait_max(self.options.erase_within),
+            in_force,
         }
     }
 

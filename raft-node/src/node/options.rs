@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use quorate_service::config::{CONNECTIONS_MAX, ServiceOptions};
 
+use crate::config::Config;
 use crate::keys::dir::KeyOptions;
 use crate::repair::RepairOptions;
+use crate::settings::{InForce, SharedParser};
 
 /// The settings of a node that are not part of [`Config`](crate::config::Config).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,6 +27,9 @@ pub struct RunOptions {
     /// The disk space for copies of files that are in a bucket.
     pub files_cache_bytes: u64,
     pub service: ServiceOptions,
+    /// What reads the cluster's settings. Without it, the node ignores them.
+    #[doc(hidden)]
+    pub parser: Option<SharedParser>,
     #[doc(hidden)]
     pub repair: RepairOptions,
     /// The file with the key of the scheduled backups.
@@ -38,6 +43,17 @@ pub struct RunOptions {
     pub metrics_addr: Option<SocketAddr>,
 }
 
+impl RunOptions {
+    /// Returns what is in force as long as the cluster has no settings.
+    pub(crate) fn at_start(&self, config: &Config) -> InForce {
+        InForce {
+            config: config.clone(),
+            service: self.service.clone(),
+            erase_within: self.erase_within,
+        }
+    }
+}
+
 impl Default for RunOptions {
     fn default() -> Self {
         Self {
@@ -47,6 +63,7 @@ impl Default for RunOptions {
             connections_max: CONNECTIONS_MAX,
             files_cache_bytes: 1 << 30,
             service: ServiceOptions::default(),
+            parser: None,
             repair: RepairOptions::default(),
             backup_key_file: None,
             keys: None,

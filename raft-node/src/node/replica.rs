@@ -13,6 +13,7 @@ use quorate_service::replica::{
     AdminError, Backup, BackupProgress, ClusterStatus, DiskProgress, Level, MembershipChange, NewNode, NodeStatus,
     ReadOptions, Replica, ReplicaError, Verification, WriteOptions, WriteResult,
 };
+use quorate_service::settings::NodeSettings;
 use quorate_service::trial;
 use quorate_state_machine::accounts::mail::server::has_mail;
 use quorate_state_machine::backups::{Plan, ScheduleBackups};
@@ -240,6 +241,10 @@ impl<S: StateStore> Replica for NodeCore<S> {
 
     fn doctor(&self, deadline: Instant) -> BoxFuture<'_, Result<Vec<Finding>, AdminError>> {
         Box::pin(self.subjects.status.examine_members(self, deadline.into()))
+    }
+
+    fn settings(&self) -> Option<&dyn NodeSettings> {
+        Some(&*self.subjects.settings)
     }
 
     fn files(&self) -> Option<SharedFileStore> {

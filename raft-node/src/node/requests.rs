@@ -88,6 +88,7 @@ async fn answer<S: StateStore>(node: &Subjects<S>, replica: &dyn Replica, peer: 
         }
         Request::Fitness { applied_min } => fitness(consensus, &node.readiness, applied_min),
         Request::WritePause => follower_compactions::reply(consensus),
+        Request::Settings { revision } => Box::pin(node.settings.reply(revision)).await,
         Request::HasAccounts => Reply::HasAccounts(node.readiness.own_auth.has_accounts),
         Request::Build => builds::reply(),
         Request::Examine => Box::pin(node.status.examination_reply(replica)).await,

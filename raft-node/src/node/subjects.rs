@@ -9,6 +9,7 @@ use quorate_storage::log::LogStore;
 use quorate_storage::state::StateStore;
 
 use super::OnDisk;
+use super::options::RunOptions;
 use super::voter_checks::FilesAndState;
 use crate::backup::checkpoints::{Backups, Checkpoints};
 use crate::backup::scheduled::progress::Scheduled;
@@ -31,7 +32,7 @@ use crate::leader::cleanup::Cleanup;
 use crate::leader::comparisons::Comparisons;
 use crate::leader::expiry::Expiry;
 use crate::leader::follower_compactions::FollowerCompactions;
-use crate::leader::journal::JournalBounds;
+use crate::leader::journal::KeepJournal;
 use crate::leader::member_poll::PollMembers;
 use crate::leader::orphaned_waiters::drop_earlier_waiters;
 use crate::leader::preference::FollowPreference;
@@ -44,11 +45,13 @@ use crate::peers::gossip::{Gossip, send_gossip};
 use crate::readiness::Readiness;
 use crate::repair::Repair;
 use crate::repair::opening::Mode;
+use crate::settings::Settings;
 use crate::skipping::resolving::Skipping;
 
 pub(crate) struct Subjects<S: StateStore> {
     pub(crate) consensus: Arc<Consensus<S>>,
     pub(crate) integrity: Arc<Integrity>,
+    pub(crate) settings: Arc<Settings<S>>,
     pub(crate) verifier: Arc<Verifier<S>>,
     pub(crate) readiness: Arc<Readiness<S>>,
     pub(crate) scheduled: Arc<Scheduled<S>>,
@@ -79,9 +82,11 @@ impl<S: StateStore> Subjects<S> {
         let with_state = on_disk.filter(|_| !integrity.lacks_state);
         let (backups, registry) = (Backups::default(), on_disk.map(|it| it.registry.clone()).unwrap_or_default());
 
+        let options = on_disk.map_or_else(RunOptions::default, |it| it.options.clone());
+        let settings = Settings::new(handle(), options.at_start(config), options.parser);
         let verifier = Verifier::new(handle(), integrity.clone());
         let readiness = Arc::new(Readiness::new(handle(), integrity.clone(), config));
-        let scheduled = Arc::new(Scheduled::new(handle(), with_state.map(OnDisk::backup_settings), backups.clone()));
+        let scheduled = Arc::new(Scheduled::new(handle(), with_state.map(|it| it.backup_settings(settings.current())), backups.clone()));
         let files = with_state.map(|it| it.files(handle(), &readiness, &scheduled, &parts.metrics)).transpose()?;
         let checks = Box::new(FilesAndState { verifier: verifier.clone(), files: files.clone() });
         let reconfiguration = Arc::new(Reconfiguration::new(handle(), checks, config.tls.clone()));
@@ -95,7 +100,7 @@ impl<S: StateStore> Subjects<S> {
             keys: on_disk.and_then(|it| it.keys.clone()),
             gossip: Gossip::default(),
             are_heartbeats_paused: Arc::default(),
-            consensus, integrity, verifier, readiness, scheduled, files, reconfiguration,
+            consensus, integrity, settings, verifier, readiness, scheduled, files, reconfiguration,
         })
     }
 
@@ -141,7 +146,7 @@ impl<S: StateStore> Subjects<S> {
         self.lead("following the preferred leaders", preference);
         self.lead("watching the followers' compactions", FollowerCompactions);
         self.lead("cleaning up expired items", Expiry::default());
-        self.lead("keeping the journal bounded", JournalBounds::of(config));
+        self.lead("keeping the journal bounded", KeepJournal(self.settings.current()));
         self.lead("enforcing retention", Sweeps::new(self.scheduled.clone()));
         self.lead("redacting and erasing", (Redactions::default(), UserErasure));
         self.lead("continuing the cleanup", Cleanup);

@@ -206,6 +206,11 @@ pub enum Request {
     /// Asks how long heavy commands should pause for the peer's compactions. Used from cluster version 7 on.
     #[doc(hidden)]
     WritePause,
+    /// Asks the peer to put the settings of this revision in force, and for its own. Used from cluster version 7 on.
+    #[doc(hidden)]
+    Settings {
+        revision: u64,
+    },
 }
 
 #[derive(Debug, Encode, Decode)]
@@ -283,6 +288,13 @@ pub enum Reply {
     },
     #[doc(hidden)]
     WritePause(Duration),
+    #[doc(hidden)]
+    Settings {
+        /// Each value of the node's own, without its secrets, and the digest of the whole value.
+        own: BTreeMap<String, (String, [u8; 32])>,
+        /// Why the node does not use a stored setting.
+        unused: BTreeMap<String, String>,
+    },
 }
 
 /// What a node regularly tells the other members about itself.

@@ -8,6 +8,8 @@ pub mod enforcement;
 pub mod file_store;
 pub mod matrix;
 pub mod nodes;
+#[doc(hidden)]
+pub mod settings;
 pub mod status;
 #[doc(hidden)]
 pub mod verify;

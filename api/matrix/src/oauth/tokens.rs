@@ -76,7 +76,7 @@ async fn redeem(call: &Call<'_>, form: &Form) -> Result<Value, Error> {
         device: grant.device,
         session,
         pair: tokens.hashed(),
-        ttl_ms: call.service.accounts.session_ttl_ms,
+        ttl_ms: call.service.settings().session_ttl_ms,
     };
     let redeemed = call.write_in(call.anonymous(), command).await;
     if redeemed.as_ref().is_err_and(|error| error.refusal.is_some()) {

@@ -81,7 +81,7 @@ pub(super) async fn sign_in(call: &Call<'_>, typed: &str, label: String) -> Resu
         user: user.clone(),
         token,
         device: Some(label.clone()),
-        ttl_ms: call.service.accounts.session_ttl_ms,
+        ttl_ms: call.service.settings().session_ttl_ms,
     };
     let version = call.query(call.anonymous(), Level::Local, GetVersion::default).await?;
     let service = caller(call)?.stored.registration.as_token;

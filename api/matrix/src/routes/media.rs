@@ -20,7 +20,7 @@ use crate::middleware::declared_bytes;
 
 pub(super) async fn config(call: &Call<'_>) -> Reply {
     call.read_local(false, |_| Ok(())).await?;
-    reply(json!({ "m.upload.size": call.service.limits.file_bytes_max }))
+    reply(json!({ "m.upload.size": call.service.settings().limits.file_bytes_max }))
 }
 
 pub(super) async fn upload(call: &Call<'_>) -> Reply {
@@ -33,7 +33,7 @@ pub(super) async fn upload(call: &Call<'_>) -> Reply {
 
 async fn receive(call: &Call<'_>) -> Result<upload::Upload, Error> {
     let (service, bytes) = (call.service, declared_bytes(&call.parts).unwrap_or(0));
-    upload::check_size(bytes, &service.limits)?;
+    upload::check_size(bytes, &service.settings().limits)?;
     // The body can be read only once. So the request waits for a leader before it begins, and again before it is recorded.
     call.read(false, |_| Ok(())).await?;
     let pieces = call

@@ -13,14 +13,14 @@ use crate::filter;
 const MINOR_VERSION: u32 = 11;
 
 pub(super) async fn well_known(call: &Call<'_>) -> Reply {
-    let url = call.service.public_url.as_ref();
+    let url = call.service.settings().public_url.clone();
     let url =
         url.ok_or_else(|| Error::not_found("the nodes do not know their address: start them with `--public-url`"))?;
     reply(json!({ "m.homeserver": { "base_url": url } }))
 }
 
 pub(super) async fn support(call: &Call<'_>) -> Reply {
-    match &call.service.support_page {
+    match &call.service.settings().support_page {
         Some(page) => reply(json!({ "support_page": page })),
         None => Err(Error::not_found("the nodes have no `--support-page`")),
     }
@@ -52,7 +52,7 @@ pub(super) async fn capabilities(call: &Call<'_>) -> Reply {
 /// Gives the nodes' STUN and TURN servers, with credentials for the caller.
 pub(super) async fn turn_server(call: &Call<'_>) -> Reply {
     let (user, service) = (call.read_local(false, |state| Ok(state.me())).await?, call.service);
-    let servers = service.turn.ice(user, service.replica.now()).ice_servers;
+    let servers = service.settings().turn.ice(user, service.replica.now()).ice_servers;
     let Some(last) = servers.last() else {
         return reply_empty();
     };

@@ -56,7 +56,7 @@ struct Identifier {
 
 pub(super) async fn login_flows(call: &Call<'_>) -> Reply {
     let provider = |client: &OpenIdClient| json!({ "id": client.name, "name": client.label });
-    let providers: Vec<Value> = call.service.issuers.clients().map(provider).collect();
+    let providers: Vec<Value> = call.service.settings().issuers.clients().map(provider).collect();
     let mut flows = vec![json!({ "type": PASSWORD_STAGE }), json!({ "type": SERVICE_LOGIN })];
     if !providers.is_empty() {
         flows.push(json!({ "type": SSO_STAGE, "identity_providers": providers }));

@@ -50,8 +50,9 @@ pub(super) async fn begin_confirmation(call: &Call<'_>) -> Reply {
 
 /// Sends the browser to the issuer that the path names, or lets the user choose one. It comes back to `path`.
 fn begin(call: &Call<'_>, path: &str) -> Reply {
+    let settings = call.service.settings();
     let (public_url, named) = (
-        call.service.public_url.as_deref().unwrap_or_default(),
+        settings.public_url.as_deref().unwrap_or_default(),
         call.segment("issuer"),
     );
     let return_to = format!("{public_url}/_matrix/client/v3/{path}");
@@ -64,8 +65,7 @@ fn begin(call: &Call<'_>, path: &str) -> Reply {
             utf8_percent_encode(&return_to, RESERVED)
         )
     };
-    let issuers: Vec<_> = call
-        .service
+    let issuers: Vec<_> = settings
         .issuers
         .clients()
         .filter(|it| named.is_empty() || it.name == named)

@@ -3240,6 +3240,70 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/settings": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the settings of the cluster
+         * @description For admins and root. Secrets are not shown.
+         */
+        get: operations["getClusterSettings"];
+        put?: never;
+        /**
+         * Change settings of the cluster
+         * @description For admins and root. An invalid value gets 400, and an issuer whose keys the node cannot fetch gets 409. To change an issuer, `public-url` or `cors-origin`, an admin must have signed in or confirmed the session in the last five minutes. When the response arrives, the settings are in force on all nodes that are not in `silent_nodes`.
+         */
+        post: operations["changeClusterSettings"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/settings/adopt": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Store the settings that all nodes have in their flags or files
+         * @description For admins and root. All nodes must answer. The nodes' files are not changed.
+         */
+        post: operations["adoptClusterSettings"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/settings/test-sign-in": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Show who has signed in at an issuer, without starting a session
+         * @description For admins and root. If the sign-in has failed, the response is 409 and says why.
+         */
+        post: operations["testSignIn"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/sign-in": {
         parameters: {
             query?: never;
@@ -3799,6 +3863,14 @@ export interface components {
             /** @description How long to wait for the lock: 0 to 3,600,000 ms. If absent or 0, the request does not wait. */
             wait_ms?: components["schemas"]["LockWait"];
         };
+        AdoptedSettings: {
+            /** @description The names of the settings that the cluster now holds with the value that all nodes have. */
+            adopted: string[];
+            /** @description For each other setting that a node has, why it was not stored. */
+            left_out: {
+                [key: string]: string;
+            };
+        };
         /** @description The caller's unread counts, summed over all rooms. */
         AllUnread: {
             /**
@@ -4180,6 +4252,22 @@ export interface components {
              *     older than version 0.2.0.
              */
             version_max?: number;
+        };
+        ClusterSetting: {
+            /** @description The value that applies if none is stored, if that is a fixed one. */
+            default?: string;
+            /** @description The name of the flag of `quorate serve`, such as `sign-up`, or `issuer.NAME`. */
+            name: string;
+            /** @description The nodes that do not use the stored value or the default. */
+            overrides: components["schemas"]["SettingOverride"][];
+            /** @description The stored value. An issuer's is a JSON object without its secret. Another secret is shown as `(secret)`. */
+            value?: string;
+        };
+        ClusterSettings: {
+            /** @description Every setting that the cluster can hold, and then the issuers. */
+            settings: components["schemas"]["ClusterSetting"][];
+            /** @description The nodes that did not say which settings they override. */
+            silent_nodes: number[];
         };
         /** @description A request to sign in with a password and a second factor. */
         CodeSession: {
@@ -6583,6 +6671,32 @@ export interface components {
          * @example 3600000
          */
         SessionTtl: number;
+        /** @description All changes are made, or none. */
+        SettingChanges: {
+            /**
+             * @description New values by name, each in the form that its flag takes. `issuer.NAME` takes the keys of an `[[issuer]]` table
+             *     as JSON or TOML, and `issuer.NAME.KEY` takes one of them.
+             * @default {}
+             * @example {
+             *       "session-ttl": "12h"
+             *     }
+             */
+            set: {
+                [key: string]: string;
+            };
+            /**
+             * @description The names of the settings to remove.
+             * @default []
+             */
+            unset: string[];
+        };
+        SettingOverride: {
+            node: number;
+            /** @description Why the node does not use the stored value, if it has no value of its own. */
+            reason?: string;
+            /** @description The value in the node's own flag, variable or file. */
+            value?: string;
+        };
         /** @description A request to sign in: with a password, with a password and a code, with a JSON Web Token, or with a ticket. */
         SignIn: components["schemas"]["NewSession"] | components["schemas"]["JwtSession"] | components["schemas"]["CodeSession"] | components["schemas"]["TicketSession"];
         /** @description An OpenID Connect provider. */
@@ -6609,6 +6723,12 @@ export interface components {
          * @example alice
          */
         SignInName: string;
+        SignInTest: {
+            /** @description The ticket with which the browser came back from `GET /v1/sign-in/{issuer}`. */
+            ticket: string;
+            /** @description The text whose hash was that request's `challenge`, if it had one. */
+            verifier?: string;
+        };
         /** @description The `signal` event of a feed. */
         Signal: {
             data?: unknown;
@@ -6883,6 +7003,15 @@ export interface components {
             more: boolean;
             /** @description The position to pass to the next request. */
             position: string;
+        };
+        /** @description What an issuer has said about a person. */
+        TestedSignIn: {
+            /** @description Absent if the issuer does not decide who is an admin. */
+            admin?: boolean;
+            display_name?: string;
+            issuer: components["schemas"]["Issuer"];
+            /** @description The name from which a new account's name is derived. */
+            user: string;
         };
         /**
          * Format: quorate-text
@@ -13182,6 +13311,103 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content?: never;
+            };
+        };
+    };
+    getClusterSettings: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ClusterSettings"];
+                };
+            };
+        };
+    };
+    changeClusterSettings: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SettingChanges"];
+            };
+        };
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ClusterSettings"];
+                };
+            };
+        };
+    };
+    adoptClusterSettings: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AdoptedSettings"];
+                };
+            };
+        };
+    };
+    testSignIn: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SignInTest"];
+            };
+        };
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TestedSignIn"];
+                };
             };
         };
     };

@@ -107,6 +107,10 @@ impl<K: Hash + Eq + Clone> RateLimiter<K> {
     pub(crate) fn new(rate: Rate) -> Self {
         Self::with(rate, KEYS_MAX, DefaultClock::default())
     }
+
+    pub(crate) fn rate(&self) -> Rate {
+        self.rate
+    }
 }
 
 impl<K: Hash + Eq + Clone, C: Clock> RateLimiter<K, C> {

@@ -1,7 +1,9 @@
 //! The per-user rate limit.
 
 use std::num::NonZeroU32;
+use std::sync::Arc;
 
+use arc_swap::ArcSwapOption;
 use prometheus::IntCounterVec;
 use quorate_state_machine::Code;
 
@@ -12,27 +14,42 @@ use crate::error::{Error, Kind};
 use crate::metrics::Metrics;
 
 pub struct UserRate {
-    /// `None` if users are not rate-limited.
+    /// The limiter of the start. `None` if users were not rate-limited then.
     pub limiter: Option<RateLimiter<RateKey>>,
+    /// What has replaced `limiter`, once the cluster's settings have changed the rate.
+    changed: ArcSwapOption<Option<RateLimiter<RateKey>>>,
     refused: IntCounterVec,
 }
 
 impl UserRate {
     pub(crate) fn new(limits: &Limits, metrics: &Metrics) -> Self {
-        let limiter = NonZeroU32::new(limits.user_requests_per_s).map(|per_s| {
-            let burst = NonZeroU32::new(limits.user_requests_burst).unwrap_or(per_s);
-            RateLimiter::new(Rate { per_s, burst })
-        });
-        let refused = metrics.refused.clone();
-        Self { limiter, refused }
+        Self {
+            limiter: limiter(limits),
+            changed: ArcSwapOption::empty(),
+            refused: metrics.refused.clone(),
+        }
+    }
+
+    pub(crate) fn change(&self, limits: &Limits) {
+        self.changed.store(Some(Arc::new(limiter(limits))));
+    }
+
+    /// Calls `work` with the limiter that is in force. Returns `None` if users are not rate-limited.
+    #[doc(hidden)]
+    pub fn with_limiter<T>(&self, work: impl FnOnce(&RateLimiter<RateKey>) -> T) -> Option<T> {
+        let changed = self.changed.load();
+        changed.as_deref().unwrap_or(&self.limiter).as_ref().map(work)
+    }
+
+    #[doc(hidden)]
+    pub fn is_limited(&self) -> bool {
+        self.with_limiter(|_| ()).is_some()
     }
 
     /// Counts a request, and fails beyond the limit. `key` is `None` for root, which is not limited.
     pub fn check(&self, key: Option<&RateKey>) -> Result<(), Error> {
-        match (&self.limiter, key) {
-            (Some(limiter), Some(key)) => self.enforce(limiter.check(key)),
-            _ => Ok(()),
-        }
+        let verdict = key.and_then(|key| self.with_limiter(|limiter| limiter.check(key)));
+        verdict.map_or(Ok(()), |verdict| self.enforce(verdict))
     }
 
     /// Fails if the verdict is that the limit was exceeded.
@@ -44,4 +61,10 @@ impl UserRate {
         let detail = "this user has exceeded the request rate limit";
         Err(Error::new(Kind::Refused(Code::RateLimited), detail).with_retry_after_s(seconds))
     }
+}
+
+fn limiter(limits: &Limits) -> Option<RateLimiter<RateKey>> {
+    let per_s = NonZeroU32::new(limits.user_requests_per_s)?;
+    let burst = NonZeroU32::new(limits.user_requests_burst).unwrap_or(per_s);
+    Some(RateLimiter::new(Rate { per_s, burst }))
 }

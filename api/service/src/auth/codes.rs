@@ -34,7 +34,11 @@ pub async fn begin_totp(service: &Service, context: &Context<'_>) -> Result<Setu
     let checked = service.read(context, Consistency::LINEARIZABLE, CheckNewFactor::default());
     let (user, _) = checked.await?.answer;
     let secret = Secret::new_stack(rand::random()).to_base32();
-    let public_url = service.public_url.as_deref().and_then(|url| Url::parse(url).ok());
+    let public_url = service
+        .settings()
+        .public_url
+        .as_deref()
+        .and_then(|url| Url::parse(url).ok());
     let site = public_url.as_ref().and_then(Url::domain).unwrap_or("Quorate");
     let mut url = Url::parse("otpauth://totp/").expect("this is a URL");
     // Apps take a colon in the label for the end of the site's name.

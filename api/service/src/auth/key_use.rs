@@ -87,7 +87,7 @@ impl Service {
     /// Prolongs the session of a Matrix device in the background, if that is due.
     #[doc(hidden)]
     pub fn note_device_use(&self, token: TokenHash) {
-        let length = PERIOD.min(Duration::from_millis(self.accounts.session_ttl_ms / 8));
+        let length = PERIOD.min(Duration::from_millis(self.settings().session_ttl_ms / 8));
         let Some(note) = self.begin_note(&self.key_use.devices, token, length) else {
             return;
         };

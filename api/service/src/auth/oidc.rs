@@ -18,6 +18,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use oauth2::basic::BasicClient;
 use oauth2::url::form_urlencoded;
 use oauth2::{AuthUrl, ClientId, CsrfToken, PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, Scope};
+use quorate_client::wire::TestedSignIn;
 use quorate_state_machine::accounts::issuers::{ConfirmWithIssuer, SignInWithIssuer};
 use quorate_state_machine::feeds::audit::AuditAction;
 use quorate_state_machine::{Code, Revision};
@@ -26,8 +27,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::issuers::{
-    Claims, Issuers, JWT_BYTES_MAX, KnownIssuer, OpenIdClient, VerifiedToken, check_audience, fetch, quote,
-    unauthenticated,
+    Claims, Issuers, JWT_BYTES_MAX, KnownIssuer, OpenIdClient, VerifiedToken, check_audience, quote, unauthenticated,
 };
 use super::sealed::{Opened, Sealed, Sealer};
 use super::sign_in::{self, SignedIn};
@@ -126,7 +126,8 @@ pub struct Start<'a> {
 /// Returns the issuer's URL that the browser must open. If the issuer cannot be reached, returns the app's URL with a ticket
 /// that says so.
 pub async fn begin(service: &Service, context: &Context<'_>, start: Start<'_>) -> Result<Url, Error> {
-    let (issuer, client) = find(service, start.name)?;
+    let settings = service.settings();
+    let (issuer, client) = find(&settings.issuers, start.name)?;
     let return_to = check_return_to(service, start.return_to)?;
     let flow = Flow {
         name: start.name.to_owned(),
@@ -168,7 +169,8 @@ pub struct Callback<'a> {
 
 /// Returns the app's URL that the browser must open, with a ticket in its fragment.
 pub async fn finish(service: &Service, context: &Context<'_>, callback: Callback<'_>) -> Result<Url, Error> {
-    let (issuer, client) = find(service, callback.name)?;
+    let settings = service.settings();
+    let (issuer, client) = find(&settings.issuers, callback.name)?;
     let sealer = Sealer::of(service, context).await?;
     let state = callback.query.get("state");
     let opened = state.and_then(|state| sealer.open::<Flow>(state, SystemTime::now()));
@@ -211,7 +213,7 @@ pub async fn with_ticket(
     device: Option<String>,
 ) -> Result<SignedIn, Error> {
     let opened = Sealer::of(service, context).await?.open(ticket, SystemTime::now());
-    let (nonce, person) = accept(&service.issuers, opened, verifier).map_err(Error::unauthenticated)?;
+    let (nonce, person) = accept(&service.settings().issuers, opened, verifier).map_err(Error::unauthenticated)?;
     let (token, lack) = (token::new(), person.lack.clone());
     let mut command = sign_in::command_for(service, context, person, token::hash(&token))?;
     (command.sign_in.device, command.sign_in.flow) = (device, Some(token::hash(&nonce)));
@@ -221,10 +223,27 @@ pub async fn with_ticket(
     Ok((token, committed.into_typed::<SignInWithIssuer>()?))
 }
 
+/// Returns who a ticket would sign in, and writes nothing. A failed sign-in is a 409, because clients take a 401 for the
+/// end of their own session.
+#[doc(hidden)]
+pub async fn test(
+    service: &Service,
+    context: &Context<'_>,
+    ticket: &str,
+    verifier: Option<&str>,
+) -> Result<TestedSignIn, Error> {
+    let failed = |why: String| Error::new(Code::Conflict.into(), why);
+    let opened = Sealer::of(service, context).await?.open(ticket, SystemTime::now());
+    let (_, mut person) = accept(&service.settings().issuers, opened, verifier).map_err(failed)?;
+    let lack = person.lack.take();
+    lack.map_or_else(|| Ok(person.into_test_result()), |why| Err(failed(why)))
+}
+
 /// Ends the sessions that an issuer's logout token names. `form` is the body of the issuer's request.
 #[doc(hidden)]
 pub async fn log_out(service: &Service, context: &Context<'_>, name: &str, form: &[u8]) -> Result<(), Error> {
-    let (issuer, client) = find(service, name)?;
+    let settings = service.settings();
+    let (issuer, client) = find(&settings.issuers, name)?;
     if form.len() > JWT_BYTES_MAX {
         return Err(Error::too_large(format!(
             "the form may have at most {JWT_BYTES_MAX} bytes"
@@ -255,7 +274,7 @@ pub async fn confirm(
     session: Revision,
 ) -> Result<(), Error> {
     let opened = Sealer::of(service, context).await?.open(ticket, SystemTime::now());
-    let (nonce, person) = accept(&service.issuers, opened, None).map_err(Error::unauthenticated)?;
+    let (nonce, person) = accept(&service.settings().issuers, opened, None).map_err(Error::unauthenticated)?;
     let command = ConfirmWithIssuer::new(person.identity(), session, token::hash(&nonce));
     service.write(context, terms, command.into()).await.map(drop)
 }
@@ -324,7 +343,7 @@ async fn redeem(
         ("code_verifier", flow.verifier.as_str()),
         ("redirect_uri", callback.as_str()),
     ];
-    let tokens = exchange::tokens(&provider, client, &fields).await;
+    let tokens = exchange::tokens(&issuer.fetcher, &provider, client, &fields).await;
     let tokens = tokens.map_err(|why| Error::unauthenticated(format!("the issuer did not accept the code: {why}")))?;
     let mut claims = issuer.decode(&tokens.id_token, context.deadline).await?;
     check_id_token(&claims, &client.id, &flow.nonce)?;
@@ -364,7 +383,7 @@ async fn user_info(
     url: &Url,
     access_token: &str,
 ) -> Result<Claims, String> {
-    let bytes = fetch::get_with(url.as_str(), Some(access_token)).await?;
+    let bytes = issuer.fetcher.get(url.as_str(), Some(access_token)).await?;
     if let Ok(info) = serde_json::from_slice::<Claims>(&bytes) {
         return Ok(info);
     }
@@ -394,8 +413,8 @@ fn merge(claims: &mut Claims, mut info: Claims) -> Result<(), String> {
     Ok(())
 }
 
-fn find<'a>(service: &'a Service, name: &str) -> Result<(&'a KnownIssuer, &'a OpenIdClient), Error> {
-    let found = service.issuers.with_clients().find(|(_, client)| client.name == name);
+fn find<'a>(issuers: &'a Issuers, name: &str) -> Result<(&'a KnownIssuer, &'a OpenIdClient), Error> {
+    let found = issuers.with_clients().find(|(_, client)| client.name == name);
     let detail = "no issuer with a client_id has this name";
     found.ok_or_else(|| Error::new(Code::NotFound.into(), detail))
 }

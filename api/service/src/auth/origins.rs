@@ -12,7 +12,8 @@ impl Service {
             let mut origins = nodes.iter().filter_map(|url| origin_of(url).ok());
             origins.any(|node| normalize_localhost(&node) == normalize_localhost(origin))
         };
-        let mut given = self.accounts.cors_origins.iter().chain(&self.public_url);
+        let settings = self.settings();
+        let mut given = settings.cors_origins.iter().chain(&settings.public_url);
         given.any(|given| given == origin) || is_node()
     }
 }

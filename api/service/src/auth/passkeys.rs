@@ -137,7 +137,7 @@ pub async fn finish_sign_in(
         let credentials = credentials.ok_or_else(unknown)?;
         let proof = signed.verify(&answer, &credentials)?;
         service.sign_ins.check_proven(&[&credentials.user])?;
-        let ttl_ms = service.accounts.session_ttl_ms;
+        let ttl_ms = service.settings().session_ttl_ms;
         let mut command = SignInWithFactor::new(credentials.user, proof, token::hash(&token), ttl_ms);
         (command.password_hash, command.device) = (password_hash, device);
         Ok(command)
@@ -253,7 +253,8 @@ impl Signed {
 }
 
 fn party(service: &Service, origin: &str) -> Result<Passki, Error> {
-    let id = relying_party(service.public_url.as_deref()).map_err(|why| Error::new(Code::Conflict.into(), why))?;
+    let id = relying_party(service.settings().public_url.as_deref())
+        .map_err(|why| Error::new(Code::Conflict.into(), why))?;
     Ok(Passki::new(&id, &[origin], &id))
 }
 

@@ -26,7 +26,7 @@ impl Tokens {
     /// Generates a pair for the session with this key.
     pub fn new(service: &Service, session: TokenHash) -> Self {
         let (access, refresh) = token::pair_for(session);
-        let expires_in_ms = ACCESS_TTL_MS.min(service.accounts.session_ttl_ms / 2);
+        let expires_in_ms = ACCESS_TTL_MS.min(service.settings().session_ttl_ms / 2);
         Self {
             access,
             refresh,

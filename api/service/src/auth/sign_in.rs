@@ -55,7 +55,7 @@ pub async fn with_password(
 ) -> Result<SignedIn, Error> {
     let (credentials, password_hash) = check_password(service, context, AuditAction::SignIn, &user, password).await?;
     let user = credentials.user.clone();
-    let (token, ttl_ms) = (token::new(), service.accounts.session_ttl_ms);
+    let (token, ttl_ms) = (token::new(), service.settings().session_ttl_ms);
     // Both commands are refused if the password has changed by the time they are applied.
     let command = match code.filter(|_| credentials.factors.is_some()) {
         None => Command::from(CreateSession {
@@ -131,7 +131,7 @@ pub async fn with_jwt(
     device: Option<String>,
     session: Option<TokenHash>,
 ) -> Result<(Option<String>, Committed<SessionCreated>), Error> {
-    let verified = service.issuers.verify(jwt, context.deadline).await;
+    let verified = service.settings().issuers.verify(jwt, context.deadline).await;
     let person = verified.inspect_err(|error| note_refused(service, context, AuditAction::SignIn, None, error))?;
     let (token, lack) = (token::new(), person.lack.clone());
     let mut command = command_for(service, context, person, session.unwrap_or_else(|| token::hash(&token)))?;
@@ -163,7 +163,11 @@ pub(super) fn command_for(
         note_refused(service, context, AuditAction::SignIn, about, &error);
         return Err(error);
     }
-    Ok(service.issuers.named(&identity.issuer.into())?.command(person, token))
+    Ok(service
+        .settings()
+        .issuers
+        .named(&identity.issuer.into())?
+        .command(person, token))
 }
 
 /// Returns an older command if the cluster is still being upgraded. A sign-in whose settings that cannot express keeps

@@ -3,7 +3,9 @@
 
 use std::net::IpAddr;
 use std::num::NonZeroU32;
+use std::sync::Arc;
 
+use arc_swap::ArcSwap;
 use quorate_state_machine::{Code, UserId};
 
 use crate::admission::client_address;
@@ -35,6 +37,11 @@ impl SignInRate {
     pub fn new(per_s: u32) -> Option<Self> {
         (1..=Self::MAX).contains(&per_s).then_some(Self(per_s))
     }
+
+    #[doc(hidden)]
+    pub fn per_s(self) -> u32 {
+        self.0
+    }
 }
 
 impl Default for SignInRate {
@@ -46,7 +53,7 @@ impl Default for SignInRate {
 pub struct SignInLimiter {
     by_user: RateLimiter<(IpAddr, Box<str>)>,
     by_account: RateLimiter<(IpAddr, u64)>,
-    by_address: RateLimiter<IpAddr>,
+    by_address: ArcSwap<RateLimiter<IpAddr>>,
     by_identity: RateLimiter<Box<str>>,
 }
 
@@ -55,8 +62,15 @@ impl SignInLimiter {
         Self {
             by_user: RateLimiter::new(rate(PER_USER)),
             by_account: RateLimiter::new(rate(PER_ACCOUNT)),
-            by_address: RateLimiter::new(rate((per_s, per_s * BURST_S))),
+            by_address: ArcSwap::from_pointee(RateLimiter::new(rate((per_s, per_s * BURST_S)))),
             by_identity: RateLimiter::new(rate(PER_IDENTITY)),
+        }
+    }
+
+    pub(crate) fn change(&self, SignInRate(per_s): SignInRate) {
+        let new = rate((per_s, per_s * BURST_S));
+        if self.by_address.load().rate() != new {
+            self.by_address.store(Arc::new(RateLimiter::new(new)));
         }
     }
 
@@ -92,7 +106,12 @@ impl SignInLimiter {
     /// Like [`Self::check`], for an attempt that names no user.
     pub(crate) fn check_address(&self, address: Option<IpAddr>) -> Result<IpAddr, Error> {
         let address = client_address::network(address);
-        let wait_s = self.by_address.check(&address).retry_after_s().map(with_jitter_s);
+        let wait_s = self
+            .by_address
+            .load()
+            .check(&address)
+            .retry_after_s()
+            .map(with_jitter_s);
         wait_s.map_or(Ok(address), |seconds| {
             let detail = "too many attempts to sign in or sign up from this address";
             Err(Error::new(Kind::Refused(Code::RateLimited), detail).with_retry_after_s(seconds))

@@ -40,7 +40,8 @@ pub async fn receive(
     idempotency_key: Option<String>,
     body: Pieces<'_>,
 ) -> Result<Upload, Error> {
-    let (files, limits) = (&service.files, &service.limits);
+    let settings = service.settings();
+    let (files, limits) = (&service.files, &settings.limits);
     let quota_bytes = Some(limits.file_quota_bytes)
         .filter(|quota| *quota > 0)
         .unwrap_or(u64::MAX);

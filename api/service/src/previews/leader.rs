@@ -48,7 +48,11 @@ pub async fn run(service: Weak<Service>) {
 
 /// Returns whether the link leads to this cluster. Its page has the same title for all links.
 fn is_own(service: &Service, url: &str) -> bool {
-    let rest = service.public_url.as_deref().and_then(|own| url.strip_prefix(own));
+    let rest = service
+        .settings()
+        .public_url
+        .as_deref()
+        .and_then(|own| url.strip_prefix(own));
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 

@@ -20,6 +20,7 @@ pub mod web_push;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use arc_swap::ArcSwapOption;
 use prometheus::{IntCounterVec, IntGauge, Opts, Registry};
 use quorate_state_machine::engine::apply::Response;
 use quorate_state_machine::feeds::audit::INTERNAL_REQUEST_ID;
@@ -55,7 +56,7 @@ pub struct Push {
     replica: SharedReplica,
     outgoing: Arc<Outgoing>,
     /// The operator's contact for push services.
-    contact: Option<String>,
+    contact: Arc<ArcSwapOption<String>>,
     closing: CancellationToken,
     pub feeds: Feeds,
     lanes: DeliveryQueues,
@@ -99,7 +100,7 @@ impl Push {
         Self {
             replica,
             outgoing,
-            contact,
+            contact: Arc::new(ArcSwapOption::from_pointee(contact)),
             closing,
             feeds: Feeds::default(),
             lanes: DeliveryQueues::default(),
@@ -113,6 +114,10 @@ impl Push {
             pending,
             failing_apps,
         }
+    }
+
+    pub(crate) fn change_contact(&self, contact: Option<String>) {
+        self.contact.store(contact.map(Arc::new));
     }
 
     /// At shutdown, waits briefly until the notifications that this node has claimed are sent.

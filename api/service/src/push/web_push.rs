@@ -2,7 +2,9 @@
 //! cluster (RFC 8292).
 
 use std::ops::Range;
+use std::sync::Arc;
 
+use arc_swap::ArcSwapOption;
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING as ES256, EcdsaKeyPair, KeyPair};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -51,9 +53,9 @@ pub struct Vapid {
     /// The public key as an uncompressed point, in base64url.
     pub public_key: String,
     key: EncodingKey,
-    contact: String,
-    /// Cached `Authorization` values, by origin and period.
-    tokens: Cache<(String, i64), HeaderValue>,
+    contact: Arc<ArcSwapOption<String>>,
+    /// Cached `Authorization` values, by origin, period and contact.
+    tokens: Cache<(String, i64, Option<Arc<String>>), HeaderValue>,
 }
 
 /// Returns the cluster's signing key, generating it on first use.
@@ -72,7 +74,7 @@ async fn load(push: &Push) -> Result<Vapid, PushError> {
     }
     let PushKey(key) = kept.ok_or(PushError::Key)?;
     let pair = EcdsaKeyPair::from_pkcs8(&ES256, &key).map_err(|_| PushError::Key)?;
-    if push.contact.is_none() {
+    if push.contact.load().is_none() {
         tracing::warn!(
             target: LOG_TARGET,
             "web push is in use without a contact, so a push service cannot reach you before it blocks this cluster: \
@@ -82,7 +84,7 @@ async fn load(push: &Push) -> Result<Vapid, PushError> {
     Ok(Vapid {
         public_key: URL_SAFE_NO_PAD.encode(pair.public_key()),
         key: EncodingKey::from_ec_der(&key),
-        contact: push.contact.as_deref().unwrap_or(NO_CONTACT).to_owned(),
+        contact: Arc::clone(&push.contact),
         tokens: Cache::new(TOKENS_MAX),
     })
 }
@@ -124,8 +126,10 @@ impl Vapid {
 
     fn authorization(&self, origin: &str) -> Result<HeaderValue, PushError> {
         let period = Timestamp::now().as_second() / TOKEN_PERIOD_S;
-        self.tokens.get_or_insert_with(&(origin.to_owned(), period), || {
-            let claims = json!({ "aud": origin, "exp": (period + 2) * TOKEN_PERIOD_S, "sub": self.contact });
+        let key = (origin.to_owned(), period, self.contact.load_full());
+        self.tokens.get_or_insert_with(&key, || {
+            let contact = key.2.as_deref().map_or(NO_CONTACT, String::as_str);
+            let claims = json!({ "aud": origin, "exp": (period + 2) * TOKEN_PERIOD_S, "sub": contact });
             let token = jsonwebtoken::encode(&Header::new(Algorithm::ES256), &claims, &self.key);
             let value = format!("vapid t={}, k={}", token.map_err(|_| PushError::Key)?, self.public_key);
             let mut value = HeaderValue::try_from(value).expect("base64url fits a header");

@@ -122,7 +122,7 @@ pub(super) async fn add(call: Call) -> Result<Response, Problem> {
         wire::NewIdentity::Proven(wire::IdentityProof { jwt }) => {
             check_size(&jwt)?;
             intent = intent.authenticated(&call).await?;
-            let proven = call.app.issuers.verify(&jwt, intent.deadline()).await?;
+            let proven = call.app.settings().issuers.verify(&jwt, intent.deadline()).await?;
             (proven.identity(), true)
         }
     };

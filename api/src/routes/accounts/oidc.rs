@@ -87,15 +87,16 @@ pub(super) fn routes(table: Table) -> Table {
 
 async fn methods(call: Call) -> Result<Response, Problem> {
     call.params()?;
-    let (app, public_url) = (&call.app, call.app.public_url.as_deref());
-    let issuers = app.issuers.clients().map(|client| {
+    let settings = call.app.settings();
+    let public_url = settings.public_url.as_deref();
+    let issuers = settings.issuers.clients().map(|client| {
         Object::default()
             .field("name", &client.name)
             .field("label", &client.label)
             .field("url", &begin_url(public_url.unwrap_or_default(), &client.name))
     });
     let methods = Object::default()
-        .field("sign_up", &app.accounts.sign_up_open)
+        .field("sign_up", &settings.sign_up_open)
         .optional("public_url", public_url)
         .optional("passkey_domain", passkeys::relying_party(public_url).ok())
         .list("issuers", issuers);
@@ -110,7 +111,8 @@ async fn begin(call: Call) -> Result<Response, Problem> {
             "challenge must be a SHA-256 in base64url, without padding",
         ));
     }
-    let public_url = call.app.public_url.as_deref().unwrap_or_default();
+    let settings = call.app.settings();
+    let public_url = settings.public_url.as_deref().unwrap_or_default();
     // A browser keeps its value, so that sign-ins in several tabs do not disturb each other.
     let browser = cookie(&call, public_url).map_or_else(oidc::random_text, str::to_owned);
     let start = Start {
@@ -129,7 +131,8 @@ async fn begin(call: Call) -> Result<Response, Problem> {
 
 async fn callback(call: Call) -> Result<Response, Problem> {
     let name = call.text("issuer")?;
-    let public_url = call.app.public_url.as_deref().unwrap_or_default();
+    let settings = call.app.settings();
+    let public_url = settings.public_url.as_deref().unwrap_or_default();
     let mut query = Url::parse("http://node/").expect("this is a URL");
     query.set_query(call.parts.uri.query());
     let callback = Callback {

@@ -67,7 +67,7 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let user = call.name("user")?;
     checks::optional(device.as_deref(), fields::device)?;
-    let ttl_ms = ttl_ms.unwrap_or(call.app.accounts.session_ttl_ms);
+    let ttl_ms = ttl_ms.unwrap_or(call.app.settings().session_ttl_ms);
     fields::session_ttl_ms(ttl_ms).map_err(Problem::refused)?;
     let token = token::new();
     let command = OpenSession {

@@ -157,7 +157,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
     checks::optional(email.as_deref(), fields::email)?;
     password.as_deref().map(checks::password).transpose()?;
     let existing = GetUser { user: user.clone() };
-    let (intent, from) = match credentials::is_sign_up(&call.app.accounts, &call.parts.headers) {
+    let (intent, from) = match credentials::is_sign_up(&call.app, &call.parts.headers) {
         false => (intent, None),
         true if password.is_none() => {
             return Err(Problem::bad_request("password: a password is required to sign up"));

@@ -111,7 +111,7 @@ async fn create(call: Call) -> Result<Response, Problem> {
 /// Returns the cluster's public URL, or else the scheme, host and port under which the caller reached this node. The
 /// result is sent only to the caller, so it is safe to trust the caller's headers.
 fn origin(call: &Call) -> String {
-    if let Some(url) = &call.app.public_url {
+    if let Some(url) = &call.app.settings().public_url {
         return url.clone();
     }
     // Each proxy appends to these lists, so the first element is the caller's.

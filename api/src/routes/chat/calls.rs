@@ -103,7 +103,7 @@ async fn ice(call: Call) -> Result<Response, Problem> {
     names::check("room", room).map_err(Problem::refused)?;
     let question = CheckParticipant::new(room.to_owned());
     let read = call.read(call.read_intent(&params)?, question).await?;
-    let ice = call.app.turn.ice(read.answer, call.app.replica.now());
+    let ice = call.app.settings().turn.ice(read.answer, call.app.replica.now());
     Ok(reply::json(StatusCode::OK, &ice)?.with_position(read.position))
 }
 

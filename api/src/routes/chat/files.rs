@@ -113,7 +113,7 @@ async fn upload(call: Call) -> Result<Response, Problem> {
         .get()
         .expect("the operation is declared as streamed");
     let bytes = streamed.declared_bytes.unwrap_or(0);
-    upload::check_size(bytes, &call.app.limits)?;
+    upload::check_size(bytes, &call.app.settings().limits)?;
     let params = call.params()?;
     let name = params.get("name");
     checks::optional(name, fields::file_name)?;

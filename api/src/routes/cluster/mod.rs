@@ -10,6 +10,7 @@ mod health;
 mod matrix;
 mod metrics;
 mod nodes;
+mod settings;
 pub(crate) mod status;
 
 use super::Table;
@@ -19,6 +20,7 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = app_services::routes(table);
     table = status::routes(table);
     table = nodes::routes(table);
+    table = settings::routes(table);
     table = enforcement::routes(table);
     table = disk_erasure::routes(table);
     table = file_store::routes(table);

@@ -11,7 +11,7 @@ use crate::conventions::openapi::operations;
 
 /// The operations whose valid request needs a fresh code, an authenticator or a provider. `accounts::factors` and the
 /// page's tests in Chromium have them.
-const NEED_A_DEVICE: [(&str, &str); 9] = [
+const NEED_A_DEVICE: [(&str, &str); 10] = [
     ("PUT", "/v1/me/totp"),
     ("POST", "/v1/me/passkeys/begin"),
     ("POST", "/v1/me/passkeys/finish"),
@@ -21,6 +21,7 @@ const NEED_A_DEVICE: [(&str, &str); 9] = [
     ("GET", "/v1/sign-in/{issuer}"),
     ("GET", "/v1/sign-in/{issuer}/callback"),
     ("POST", "/v1/sign-in/{issuer}/logout"),
+    ("POST", "/v1/settings/test-sign-in"),
 ];
 
 /// The operations whose valid request needs an SMTP server or a mail. `accounts::mail` has them.

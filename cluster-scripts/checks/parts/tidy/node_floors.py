@@ -12,7 +12,7 @@ FLOORS = [
     "metrics",
     "peers",
     "consensus",
-    "audit confirmed_time integrity keys",
+    "audit confirmed_time integrity keys settings",
     "readiness repair skipping",
     "cluster_status enrolment files",
     "backup",

@@ -23,7 +23,15 @@ async fn three_commands_make_a_cluster_that_outlives_its_first_machine() {
     let printed = one.init("--set session_ttl=3h").await;
     two.join(printed["join_tokens"][0].as_str().unwrap()).await;
     two.wait_roles("1 voter, 2 learner").await;
-    assert!(two.read("quorate.toml").contains("session_ttl = \"3h\""));
+    for machine in [&one, &two] {
+        let file = machine.read("quorate.toml");
+        assert!(
+            !file.contains("\nsession_ttl") && !file.contains("\nuser_rate"),
+            "{file}"
+        );
+    }
+    let listed = two.run("setting list").await;
+    assert!(listed.contains(" 3h\n") && listed.contains(" 500\n"), "{listed}");
     for secret in ["root-token", "backup-key", "keys/ca.key"] {
         assert_eq!(two.read(secret), one.read(secret));
         assert_eq!(two.path(secret).metadata().unwrap().permissions().mode() & 0o77, 0);

@@ -6,4 +6,5 @@ mod blocked_log_output;
 mod links;
 mod metrics;
 mod pid_1;
+mod settings;
 mod tls;

@@ -37,7 +37,7 @@ impl<S: StateStore> Scheduled<S> {
             let next = state.read_once(|view| deleted::contents_after(view, SpaceId::MAIN, copied));
             next.is_ok_and(|(contents, more)| !contents.is_empty() || more.is_some())
         };
-        let wait_max = self.settings.as_ref().map(|it| it.erasure_wait_max);
+        let wait_max = self.settings.as_ref().map(|it| it.in_force.erasure_wait_max());
         request.unprepared() > Some(copied)
             && wait_max.is_some_and(|max| erasure_age(consensus, &request) < max)
             && (newest_file(consensus) > Some(copied) || block_in_place(has_deleted))

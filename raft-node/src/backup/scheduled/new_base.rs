@@ -155,7 +155,8 @@ impl Worker<'_> {
 
     /// Returns whether the tables may still hold the deleted rows of an erased user. A base would keep those.
     async fn may_hold_erased_users(&self) -> Result<bool, Failure> {
-        let erased_ms = lasting_time_ms(self.consensus).saturating_sub(self.node.erase_within.as_millis() as u64);
+        let erased_ms =
+            lasting_time_ms(self.consensus).saturating_sub(self.node.in_force.erase_within().as_millis() as u64);
         let clean_ms = erased_ms.max(self.node.rewritten_ms.load(Ordering::Relaxed));
         let state = self.consensus.state.clone();
         let erased = blocking(move || state.read_once(erased_users).map_err(Failure::local)).await?;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use quorate_cli::terminal::exit::Failure;
 use quorate_client::secret::redact;
@@ -14,6 +14,7 @@ use super::succession::Sightings;
 use crate::backup::checkpoints::Backups;
 use crate::consensus::Consensus;
 use crate::peers::backups::{Status, Step};
+use crate::settings::Current;
 
 /// The worker's progress with files in this node's time, by which the node marks unreferenced contents.
 #[derive(Debug, Default)]
@@ -27,8 +28,7 @@ pub(super) struct CopiedFiles {
 pub(crate) struct Settings {
     /// The value of `--backup-key-file`.
     pub(crate) key_file: Option<PathBuf>,
-    /// How long an erasure of the disks may wait for the backups.
-    pub(crate) erasure_wait_max: Duration,
+    pub(crate) in_force: Current,
 }
 
 pub(crate) struct Scheduled<S: StateStore> {

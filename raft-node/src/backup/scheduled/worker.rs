@@ -28,6 +28,7 @@ use crate::files::Files;
 use crate::integrity::Verifier;
 use crate::peers::backups::Step;
 use crate::readiness::Readiness;
+use crate::settings::Current;
 
 /// How often long work looks at the free space of the disk.
 const DISK_CHECK_EVERY: Duration = Duration::from_secs(1);
@@ -40,7 +41,7 @@ pub(crate) struct Node {
     pub(crate) readiness: Arc<Readiness<RocksState>>,
     pub(crate) files: Arc<Files<RocksState>>,
     pub(crate) log: DiskLog,
-    pub(crate) erase_within: Duration,
+    pub(crate) in_force: Current,
     /// When the last rewrite of the state for a base began.
     pub(crate) rewritten_ms: AtomicU64,
     /// Cancelled when the process is about to exit.

@@ -51,6 +51,11 @@ pub(super) struct IssuerSettings {
     drop_domain: Option<bool>,
     #[serde(default)]
     rooms: BTreeMap<String, ClaimTest>,
+    /// An issuer that the cluster stores has these in place of `secret_file` and `client_secret_file`.
+    #[serde(skip)]
+    pub(super) secret: Option<String>,
+    #[serde(skip)]
+    pub(super) client_secret: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Deserialize)]
@@ -99,7 +104,9 @@ fn issuer(settings: IssuerSettings) -> Result<Issuer, String> {
     if (audience.as_ref()).is_some_and(|all| all.is_empty() || all.iter().any(String::is_empty)) {
         return Err("audience: must not be empty".to_owned());
     }
-    let keys = match (settings.jwks_url, settings.jwks_file, settings.secret_file) {
+    let stored = settings.secret.map(|text| check_length("it", text.into_bytes()));
+    let secret = settings.secret_file.as_deref().map(shared_secret).or(stored);
+    let keys = match (settings.jwks_url, settings.jwks_file, secret) {
         (None, None, None) if settings.client_id.is_some() => KeySource::Url(discovery_url(&settings.issuer)?),
         _ if settings.client_id.is_some() => {
             let why = "with client_id the keys are found by discovery: remove jwks_url, jwks_file and secret_file";
@@ -107,7 +114,7 @@ fn issuer(settings: IssuerSettings) -> Result<Issuer, String> {
         }
         (Some(url), None, None) => KeySource::Url(check_keys_url(&url).map(|()| url)?),
         (None, Some(path), None) => KeySource::File(path),
-        (None, None, Some(path)) => KeySource::Secret(shared_secret(&path)?),
+        (None, None, Some(secret)) => KeySource::Secret(secret?),
         _ => return Err("give exactly one of jwks_url, jwks_file and secret_file".to_owned()),
     };
     let is_shared = matches!(keys, KeySource::Secret(_));
@@ -175,10 +182,13 @@ fn shared_secret(path: &Path) -> Result<Vec<u8>, String> {
             secret.pop();
         }
     }
+    check_length(path.display(), secret)
+}
+
+fn check_length(what: impl std::fmt::Display, secret: Vec<u8>) -> Result<Vec<u8>, String> {
     match secret.len() {
         bytes if bytes < SECRET_BYTES_MIN => Err(format!(
-            "secret_file: {} has {bytes} bytes, but a secret needs at least {SECRET_BYTES_MIN}",
-            path.display()
+            "secret_file: {what} has {bytes} bytes, but a secret needs at least {SECRET_BYTES_MIN}"
         )),
         _ => Ok(secret),
     }

@@ -9,10 +9,10 @@
 //! The tests in `settings/generated.rs` write the table of settings and the example configuration from these comments.
 
 pub(super) mod accounts;
-mod calls;
+pub(super) mod calls;
 #[cfg(test)]
 mod generated;
-mod limits;
+pub(super) mod limits;
 pub(super) mod logs;
 mod node;
 pub(super) mod storage;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ipnet::IpNet;
 use quorate_api::server::tls::KeyFiles;
-use quorate_api::{Accounts, SESSION_TTL_MS, origin_of};
+use quorate_api::{Accounts, origin_of};
 use quorate_names::duration;
 use quorate_service::address::is_encrypted;
 use quorate_service::auth::throttle::SignInRate;
@@ -23,7 +23,9 @@ use raft_node::lifecycle::serve::RunOptions;
 
 use super::settings::Settings;
 use super::settings::accounts::{AccountSettings, Auth, SignUp};
-use super::settings::storage::Search;
+use super::settings::calls::CallSettings;
+use super::settings::limits::LimitSettings;
+use super::settings::storage::{Search, StorageSettings};
 use super::settings::web::WebSettings;
 use super::{issuers, keys};
 
@@ -52,10 +54,6 @@ impl Settings {
                     .to_owned(),
             ));
         }
-        if let Some(text) = &self.storage.erase_within {
-            options.erase_within = duration::parse_with_unit(text, duration::SECOND * 10..=duration::DAY * 365)
-                .map_err(|why| InvalidConfig(format!("erase-within: {text:?} is invalid: {why}")))?;
-        }
         options.connections_max = self.node.connections_max.unwrap_or(options.connections_max);
         if !(100..=10_000_000).contains(&options.connections_max) {
             return Err(InvalidConfig(format!(
@@ -69,8 +67,8 @@ impl Settings {
         options.backup_key_file.clone_from(&self.storage.backup_key_file);
         options.service.outgoing_proxy = self.web.proxy()?;
         options.service.preview_allowed = parse_networks("preview-allow", self.web.preview_allow.clone())?;
-        options.service.turn = self.calls.servers()?;
-        self.accounts.fill(&mut options.service)?;
+        let has_accounts = self.accounts.auth == Some(Auth::On);
+        SharedTopics::of(self).fill_options(has_accounts, &mut options.service, &mut options.erase_within)?;
         options.keys = self.key_options()?;
         options.service.hides_node_urls =
             self.tls.tls_cert.is_none() && options.keys.as_ref().is_some_and(|keys| keys.domain.is_some());
@@ -79,7 +77,14 @@ impl Settings {
 
     /// Fills in the defaults and validates the resulting configuration.
     pub(crate) fn into_config(self) -> Result<Config, InvalidConfig> {
-        let (node, storage, limits) = (self.node, self.storage, self.limits);
+        let (node, storage) = (self.node, &self.storage);
+        let shared = SharedTopics {
+            storage,
+            accounts: &self.accounts,
+            limits: &self.limits,
+            web: &self.web,
+            calls: &self.calls,
+        };
         let id = required(node.id, "id")?;
         let join = node.join.iter().flat_map(|urls| urls.split(','));
         let join: Vec<String> = join.map(|url| url.trim_end_matches('/').to_owned()).collect();
@@ -117,7 +122,7 @@ impl Settings {
             ));
         }
         let insecure_listen = self.accounts.insecure_listen.unwrap_or(false);
-        let accounts = self.accounts.into_accounts(self.web)?;
+        let accounts = self.accounts.of_machine(&self.web)?;
         let audit = self.logs.audit.map(parse_audit).transpose()?;
         let given = self.timers;
         let round_trip_ms = given.round_trip_ms.unwrap_or(0);
@@ -127,7 +132,7 @@ impl Settings {
             )));
         }
         let timers = Timers::of_round_trip(round_trip_ms);
-        let config = Config {
+        let mut config = Config {
             id,
             data_dir: required(node.data_dir, "data-dir")?,
             client_addr,
@@ -138,17 +143,17 @@ impl Settings {
             join,
             log_bytes_max: storage.log_bytes_max.unwrap_or(config::LOG_BYTES_MAX),
             log_age_max_s: storage.log_age_max_s.unwrap_or(config::LOG_AGE_MAX_S),
-            journal_age_max_s: storage.journal_age_max_s.unwrap_or(config::JOURNAL_AGE_MAX_S),
-            journal_changes_max: storage.journal_changes_max.unwrap_or(config::JOURNAL_CHANGES_MAX),
+            journal_age_max_s: config::JOURNAL_AGE_MAX_S,
+            journal_changes_max: config::JOURNAL_CHANGES_MAX,
             disk_free_min: storage.disk_free_min.unwrap_or(config::DISK_FREE_MIN),
             block_cache_bytes: storage
                 .block_cache_bytes
                 .unwrap_or_else(|| StateOptions::for_resources(Resources::detect()).block_cache_bytes as u64),
             verify_interval_s: storage.verify_interval_s.unwrap_or(config::VERIFY_INTERVAL_S),
-            user_rate_limit: limits.user_rate_limit.unwrap_or(0),
-            user_rate_burst: limits.user_rate_burst.unwrap_or(0),
-            file_bytes_max: limits.file_bytes_max.unwrap_or(FILE_BYTES_MAX),
-            file_quota: limits.file_quota.unwrap_or(FILE_QUOTA_BYTES),
+            user_rate_limit: 0,
+            user_rate_burst: 0,
+            file_bytes_max: FILE_BYTES_MAX,
+            file_quota: FILE_QUOTA_BYTES,
             search: storage.search != Some(Search::Off),
             heartbeat_interval_ms: given.heartbeat_interval_ms.unwrap_or(timers.heartbeat_interval_ms),
             election_timeout_min_ms: given.election_timeout_min_ms.unwrap_or(timers.election_timeout_min_ms),
@@ -159,6 +164,7 @@ impl Settings {
             tls,
             audit,
         };
+        shared.fill_config(&mut config)?;
         config.check()?;
         Ok(config)
     }
@@ -190,29 +196,61 @@ impl WebSettings {
     }
 }
 
-impl AccountSettings {
-    /// Adds the settings that [`Accounts`] has no field for.
-    fn fill(&self, options: &mut ServiceOptions) -> Result<(), InvalidConfig> {
-        if let Some(per_s) = self.sign_in_rate {
+/// The topics with settings that the cluster can hold. A node's own values and the stored ones both pass through here.
+/// A setting that is not given keeps its value, unless another of its group is given.
+pub(super) struct SharedTopics<'a> {
+    storage: &'a StorageSettings,
+    accounts: &'a AccountSettings,
+    limits: &'a LimitSettings,
+    web: &'a WebSettings,
+    calls: &'a CallSettings,
+}
+
+impl<'a> SharedTopics<'a> {
+    pub(super) fn of(all: &'a Settings) -> Self {
+        Self {
+            storage: &all.storage,
+            accounts: &all.accounts,
+            limits: &all.limits,
+            web: &all.web,
+            calls: &all.calls,
+        }
+    }
+
+    /// Fills in the settings that [`Config`] has no field for.
+    pub(super) fn fill_options(
+        &self,
+        has_accounts: bool,
+        options: &mut ServiceOptions,
+        erase_within: &mut Duration,
+    ) -> Result<(), InvalidConfig> {
+        if let Some(text) = &self.storage.erase_within {
+            *erase_within = duration::parse_with_unit(text, duration::SECOND * 10..=duration::DAY * 365)
+                .map_err(|why| InvalidConfig(format!("erase-within: {text:?} is invalid: {why}")))?;
+        }
+        if !self.calls.is_empty() {
+            options.turn = self.calls.servers()?;
+        }
+        if let Some(per_s) = self.accounts.sign_in_rate {
             let max = SignInRate::MAX;
             let invalid = || InvalidConfig(format!("sign-in-rate: {per_s} is not between 1 and {max}"));
             options.sign_in_rate = SignInRate::new(per_s).ok_or_else(invalid)?;
         }
-        if let Some(text) = &self.public_url {
-            if self.auth != Some(Auth::On) {
+        if let Some(text) = &self.accounts.public_url {
+            if !has_accounts {
                 return Err(InvalidConfig(
                     "public-url: this setting needs `--auth on`; without it nobody has to sign in".to_owned(),
                 ));
             }
             options.public_url = Some(parse_origin("public-url", text)?);
         }
-        if let Some(text) = &self.support_page {
+        if let Some(text) = &self.accounts.support_page {
             let page = reqwest::Url::parse(text).ok();
             let page = page.filter(|url| matches!(url.scheme(), "http" | "https"));
             let invalid = || InvalidConfig("support-page: expected a URL such as https://example.org/help".to_owned());
             options.support_page = Some(page.ok_or_else(invalid)?.into());
         }
-        let tables = self.issuer.as_deref().unwrap_or_default();
+        let tables = self.accounts.issuer.as_deref().unwrap_or_default();
         for (issuer, more) in issuers::parse(tables)? {
             if more.client.is_some() && options.public_url.is_none() {
                 return Err(InvalidConfig(format!(
@@ -225,45 +263,60 @@ impl AccountSettings {
         Ok(())
     }
 
-    fn into_accounts(self, web: WebSettings) -> Result<Accounts, InvalidConfig> {
+    pub(super) fn fill_config(&self, config: &mut Config) -> Result<(), InvalidConfig> {
+        let (storage, limits) = (self.storage, self.limits);
+        config.journal_age_max_s = storage.journal_age_max_s.unwrap_or(config.journal_age_max_s);
+        config.journal_changes_max = storage.journal_changes_max.unwrap_or(config.journal_changes_max);
+        config.file_bytes_max = limits.file_bytes_max.unwrap_or(config.file_bytes_max);
+        config.file_quota = limits.file_quota.unwrap_or(config.file_quota);
+        if limits.user_rate_limit.or(limits.user_rate_burst).is_some() {
+            config.user_rate_limit = limits.user_rate_limit.unwrap_or(0);
+            config.user_rate_burst = limits.user_rate_burst.unwrap_or(0);
+        }
+        self.fill_accounts(&mut config.accounts)
+    }
+
+    fn fill_accounts(&self, accounts: &mut Accounts) -> Result<(), InvalidConfig> {
+        if let Some(text) = &self.accounts.session_ttl {
+            accounts.session_ttl_ms = parse_ttl("session-ttl", text)?;
+        }
+        if let Some(sign_up) = self.accounts.sign_up {
+            accounts.sign_up_open = sign_up == SignUp::Open;
+        }
+        let issuers = issuers::parse(self.accounts.issuer.as_deref().unwrap_or_default())?;
+        accounts.issuers.extend(issuers.into_iter().map(|(issuer, _)| issuer));
+        if let Some(texts) = &self.web.cors_origin {
+            let origins = texts.iter().map(|text| parse_origin("cors-origin", text));
+            accounts.cors_origins = origins.collect::<Result<_, _>>()?;
+        }
+        if let Some(text) = &self.web.push_contact {
+            accounts.push_contact = Some(parse_contact(text.clone())?);
+        }
+        let why = if accounts.enforced {
+            return Ok(());
+        } else if accounts.sign_up_open {
+            "sign-up: the value `open` needs `--auth on`; without it everybody is the administrator"
+        } else if !accounts.cors_origins.is_empty() {
+            "cors-origin: this setting needs `--auth on`; without it, web pages from those origins could act as root"
+        } else if !accounts.issuers.is_empty() {
+            "issuer: this setting needs `--auth on`; without it nobody has to sign in"
+        } else {
+            return Ok(());
+        };
+        Err(InvalidConfig(why.to_owned()))
+    }
+}
+
+impl AccountSettings {
+    /// Returns the settings that belong to one machine, and the defaults of the others.
+    fn of_machine(&self, web: &WebSettings) -> Result<Accounts, InvalidConfig> {
         let variable = std::env::var(root_token::VARIABLE).ok();
-        let root_token = root_token::find(self.root_token_file.as_deref(), variable)?;
-        let session_ttl_ms = self
-            .session_ttl
-            .map_or(Ok(SESSION_TTL_MS), |text| parse_ttl("session-ttl", &text))?;
-        let (enforced, sign_up_open) = (self.auth == Some(Auth::On), self.sign_up == Some(SignUp::Open));
-        if sign_up_open && !enforced {
-            return Err(InvalidConfig(
-                "sign-up: the value `open` needs `--auth on`; without it everybody is the administrator".to_owned(),
-            ));
-        }
-        let issuers = issuers::parse(&self.issuer.unwrap_or_default())?;
-        let issuers: Vec<_> = issuers.into_iter().map(|(issuer, _)| issuer).collect();
-        let origins = web.cors_origin.iter().flatten();
-        let origins = origins.map(|text| parse_origin("cors-origin", text));
-        let cors_origins: Vec<String> = origins.collect::<Result<_, _>>()?;
-        if !cors_origins.is_empty() && !enforced {
-            return Err(InvalidConfig(
-                "cors-origin: this setting needs `--auth on`; without it, web pages from those origins could act \
-                 as root"
-                    .to_owned(),
-            ));
-        }
-        if !issuers.is_empty() && !enforced {
-            return Err(InvalidConfig(
-                "issuer: this setting needs `--auth on`; without it nobody has to sign in".to_owned(),
-            ));
-        }
         Ok(Accounts {
-            enforced,
-            root_token,
-            sign_up_open,
-            session_ttl_ms,
-            issuers,
-            cors_origins,
-            trusted_proxies: parse_networks("trusted-proxy", web.trusted_proxy)?,
-            outgoing_allowed: parse_networks("outgoing-allow", web.outgoing_allow)?,
-            push_contact: web.push_contact.map(parse_contact).transpose()?,
+            enforced: self.auth == Some(Auth::On),
+            root_token: root_token::find(self.root_token_file.as_deref(), variable)?,
+            trusted_proxies: parse_networks("trusted-proxy", web.trusted_proxy.clone())?,
+            outgoing_allowed: parse_networks("outgoing-allow", web.outgoing_allow.clone())?,
+            ..Accounts::default()
         })
     }
 }

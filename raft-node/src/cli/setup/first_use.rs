@@ -15,6 +15,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::POLL_INTERVAL;
+use super::first_settings::FirstSettings;
 use super::local::LocalNode;
 use crate::cli::node::token;
 use crate::cli::{root_data, upgrade};
@@ -33,6 +34,7 @@ pub(super) struct NextSteps {
 }
 
 pub(super) async fn prepare(node: &LocalNode, client: &Client, output: &Output) -> Result<NextSteps, Failure> {
+    FirstSettings::store(node, client).await?;
     let admin_link = admin_token(client)
         .await?
         .map(|token| format!("{}/#setup={ADMIN}:{token}", node.url));

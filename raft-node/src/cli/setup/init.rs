@@ -11,6 +11,7 @@ use raft_node::keys::dir::{CA_CERTIFICATE, CA_KEY, JOINED, MEMBERS, check_data_i
 use reqwest::Url;
 use serde_json::json;
 
+use super::first_settings::FirstSettings;
 use super::layout::{Drafts, Layout};
 use super::local::LocalNode;
 use super::network::{Ports, own_address};
@@ -180,6 +181,7 @@ impl Init {
             set(key, drafts.add(secret)?.into());
         }
         layout.complete(&mut settings, &machine.set)?;
+        let first = FirstSettings::take_from(&mut settings)?;
 
         let write = || {
             let _lock = layout.lock()?;
@@ -190,6 +192,7 @@ impl Init {
                 fs::remove_file(file)?;
             }
             self.create_authority(layout)?;
+            first.save(layout)?;
             layout.install(settings)
         };
         write().map_err(Failure::Local)

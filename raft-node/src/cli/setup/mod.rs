@@ -4,11 +4,13 @@
 //! |---|---|
 //! | `init`, `join` | the two commands |
 //! | `first_use` | what `init` does once the node runs: the first admin, the tokens and the public certificate |
+//! | `first_settings` | the settings that `init` stores in the cluster |
 //! | `network` | the node's addresses, and the checks of ports and of the domain |
 //! | `layout` | where the files go, and who owns them |
 //! | `service` | starts the node |
 //! | `local` | lets all commands find the node on this machine |
 
+mod first_settings;
 mod first_use;
 pub(super) mod init;
 pub(super) mod join;
@@ -42,7 +44,8 @@ struct Machine {
     /// /var/lib/quorate-keys and /var/lib/quorate]
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
-    /// A further setting of `quorate serve` for the configuration file, such as sign_up=open. May be repeated
+    /// A further setting of `quorate serve`, such as sign_up=open. init stores it in the cluster if all nodes can share
+    /// it. Otherwise, and with join, it goes into the configuration file. May be repeated
     #[arg(long, value_name = "KEY=VALUE", value_parser = parse_assignment)]
     set: Vec<(String, toml::Value)>,
 }

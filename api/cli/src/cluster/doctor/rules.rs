@@ -211,7 +211,8 @@ fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings)
         found.add(
             "setting",
             format!("the setting {name} differs: {}", differences(values)),
-            "Give all nodes the same value, and restart the changed ones, one at a time.",
+            "Give all nodes the same value, and restart the changed ones, one at a time. If `quorate setting list` has \
+             the setting, store it there, and remove it from the nodes that override it.",
         );
     }
     if authorities.len() > 1 {

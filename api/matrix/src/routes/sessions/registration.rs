@@ -70,7 +70,7 @@ pub(crate) async fn register(call: &Call<'_>) -> Reply {
         None => None,
     };
     // Only those who may sign up learn which names are taken.
-    let (is_open, is_invited) = (service.accounts.sign_up_open, invitation.is_some());
+    let (is_open, is_invited) = (service.settings().sign_up_open, invitation.is_some());
     let imported = invitation.and_then(|invitation| invitation.user);
     if (is_open || is_invited) && imported.is_none() {
         check_available(call, &user).await?;
@@ -99,7 +99,7 @@ pub(crate) async fn register(call: &Call<'_>) -> Reply {
         password_hash: password_hash.clone(),
         token,
         device: Some(session_label(&device_id)),
-        ttl_ms: service.accounts.session_ttl_ms,
+        ttl_ms: service.settings().session_ttl_ms,
     };
     let token = open(call, session).await?;
     body.device.reply(call, &user, Some((token, device_id))).await
@@ -154,7 +154,7 @@ pub(crate) async fn is_available(call: &Call<'_>) -> Reply {
 
 /// Returns the stage that a sign-up must pass. Fails if nobody can sign up.
 async fn stage(call: &Call<'_>) -> Result<&'static str, Error> {
-    if call.service.accounts.sign_up_open {
+    if call.service.settings().sign_up_open {
         return Ok(DUMMY_STAGE);
     }
     match call.read_as_root(|state| Ok(state.has_invite_links()?)).await? {

@@ -98,7 +98,7 @@ pub(super) async fn sign_in(call: &Call<'_>, shown: &str, label: String) -> Resu
             password_hash: voucher.password_hash,
             token: token::hash(&token),
             device: Some(label),
-            ttl_ms: call.service.accounts.session_ttl_ms,
+            ttl_ms: call.service.settings().session_ttl_ms,
         }),
     };
     // A repeated attempt finds the login token used.

@@ -2,6 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use quorate_client::wire::TestedSignIn;
 use quorate_state_machine::accounts::issuers::login::SignInWithLogin;
 use quorate_state_machine::accounts::issuers::{SignInWithIssuer, Statement};
 use quorate_state_machine::limits::{DISPLAY_NAME_BYTES_MAX, NAME_BYTES_MAX, SESSION_TTL_MS_MAX, SESSION_TTL_MS_MIN};
@@ -62,6 +63,13 @@ impl VerifiedToken {
             issuer: self.issuer.clone(),
             subject: self.subject.clone(),
         }
+    }
+
+    pub(crate) fn into_test_result(self) -> TestedSignIn {
+        let mut shown = TestedSignIn::default();
+        (shown.issuer, shown.user) = (self.issuer, self.user);
+        (shown.display_name, shown.admin) = (self.display_name, self.is_admin);
+        shown
     }
 }
 

@@ -1,10 +1,15 @@
-//! Requests to issuers. Only the operator names their URLs, so they may be on private networks.
+//! Requests to issuers.
+//!
+//! Only the operator writes a node's file, so its issuers may be on private networks. Admins can store an issuer in the
+//! cluster, so those requests obey `--outgoing-allow`, and use the proxy.
 
 use std::net::IpAddr;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use reqwest::{StatusCode, Url};
+
+use crate::outgoing::Outgoing;
 
 /// The maximum size of a response. Issuers have only a few keys.
 pub(super) const BYTES_MAX: usize = 256 << 10;
@@ -31,38 +36,59 @@ pub(super) fn safe_url(address: &str) -> Result<Url, String> {
     }
 }
 
-pub(super) async fn get(url: &str) -> Result<Vec<u8>, String> {
-    get_with(url, None).await
+#[derive(Clone)]
+pub(crate) enum Fetcher {
+    Direct,
+    Restricted(Arc<Outgoing>),
 }
 
-/// Returns the body of a 200 response.
-pub(crate) async fn get_with(url: &str, token: Option<&str>) -> Result<Vec<u8>, String> {
-    let request = CLIENT.clone()?.get(url);
-    let request = token.into_iter().fold(request, reqwest::RequestBuilder::bearer_auth);
-    let answer = send(request.build().map_err(describe)?).await?;
-    match answer.status() {
-        StatusCode::OK => Ok(answer.into_body()),
-        status => Err(format!("{url}: the server answered {status}")),
+impl Fetcher {
+    /// Returns the body of a 200 response.
+    pub(crate) async fn get(&self, url: &str, token: Option<&str>) -> Result<Vec<u8>, String> {
+        let request = CLIENT.clone()?.get(url);
+        let request = token.into_iter().fold(request, reqwest::RequestBuilder::bearer_auth);
+        let answer = self.send(request.build().map_err(describe)?).await?;
+        match answer.status() {
+            StatusCode::OK => Ok(answer.into_body()),
+            status => Err(format!("{url}: the server answered {status}")),
+        }
+    }
+
+    pub(crate) async fn send(&self, request: reqwest::Request) -> Result<http::Response<Vec<u8>>, String> {
+        let url = request.url().clone();
+        let receive = async {
+            match self {
+                Self::Direct => send_directly(request).await,
+                Self::Restricted(outgoing) => Box::pin(send_through(outgoing, request)).await,
+            }
+        };
+        let received = tokio::time::timeout(TIMEOUT, receive).await;
+        let received = received.map_err(|_| format!("{url} did not answer within {TIMEOUT:?}"))?;
+        received.map_err(|error| format!("{url}: {error}"))
     }
 }
 
-pub(crate) async fn send(request: reqwest::Request) -> Result<http::Response<Vec<u8>>, String> {
-    let url = request.url().clone();
-    let receive = async {
-        let mut answer = CLIENT.clone()?.execute(request).await.map_err(describe)?;
-        let mut whole = http::Response::new(Vec::new());
-        (*whole.status_mut(), *whole.headers_mut()) = (answer.status(), answer.headers().clone());
-        while let Some(chunk) = answer.chunk().await.map_err(describe)? {
-            whole.body_mut().extend_from_slice(&chunk);
-            if whole.body().len() > BYTES_MAX {
-                return Err(too_large());
-            }
+async fn send_directly(request: reqwest::Request) -> Result<http::Response<Vec<u8>>, String> {
+    let mut answer = CLIENT.clone()?.execute(request).await.map_err(describe)?;
+    let mut whole = http::Response::new(Vec::new());
+    (*whole.status_mut(), *whole.headers_mut()) = (answer.status(), answer.headers().clone());
+    while let Some(chunk) = answer.chunk().await.map_err(describe)? {
+        whole.body_mut().extend_from_slice(&chunk);
+        if whole.body().len() > BYTES_MAX {
+            return Err(too_large());
         }
-        Ok(whole)
-    };
-    let received = tokio::time::timeout(TIMEOUT, receive).await;
-    let received = received.map_err(|_| format!("{url} did not answer within {TIMEOUT:?}"))?;
-    received.map_err(|error| format!("{url}: {error}"))
+    }
+    Ok(whole)
+}
+
+async fn send_through(outgoing: &Outgoing, request: reqwest::Request) -> Result<http::Response<Vec<u8>>, String> {
+    let body = request.body().and_then(reqwest::Body::as_bytes).unwrap_or_default();
+    let (method, url, headers) = (request.method().clone(), request.url(), request.headers().clone());
+    let sent = outgoing.request(method, url.as_str(), headers, body.to_vec(), BYTES_MAX);
+    let (head, body) = sent.await.map_err(|error| error.to_string())?;
+    let mut whole = http::Response::new(body);
+    (*whole.status_mut(), *whole.headers_mut()) = (head.status, head.headers);
+    Ok(whole)
 }
 
 pub(super) fn too_large() -> String {

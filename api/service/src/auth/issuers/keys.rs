@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::KeySource;
 use super::discovery::{Provider, signing_hint};
-use super::fetch::{self, BYTES_MAX as SET_BYTES_MAX, too_large};
+use super::fetch::{BYTES_MAX as SET_BYTES_MAX, Fetcher, too_large};
 
 /// The maximum number of keys to try for a token that does not name its key.
 const TRIED_MAX: usize = 8;
@@ -40,6 +40,7 @@ pub(super) struct CachedSet {
     source: KeySource,
     /// If set, the source is the discovery document of this issuer, which names the URL of the keys.
     discovers: Option<String>,
+    fetcher: Fetcher,
     /// The set and the time when it was fetched. Held only briefly.
     set: std::sync::Mutex<Option<(Arc<Fetched>, Instant)>>,
     /// Held during a fetch, so that concurrent requests wait for the same result.
@@ -59,7 +60,7 @@ struct LastFetch {
 }
 
 impl Keys {
-    pub(super) fn new(source: &KeySource, discovers: Option<String>) -> Self {
+    pub(super) fn new(source: &KeySource, discovers: Option<String>, fetcher: Fetcher) -> Self {
         match source {
             KeySource::Secret(saved) => {
                 let bare = secret::without_additions(saved).filter(|bare| bare.len() >= SECRET_BYTES_MIN);
@@ -69,6 +70,7 @@ impl Keys {
             elsewhere => Keys::Set(Arc::new(CachedSet {
                 source: elsewhere.clone(),
                 discovers,
+                fetcher,
                 set: std::sync::Mutex::default(),
                 last_fetch: Mutex::default(),
             })),
@@ -88,6 +90,14 @@ impl Keys {
                 &kept.set_with(header.kid.as_deref(), deadline).await?.keys,
                 header,
             )),
+        }
+    }
+
+    /// Fetches the keys, if they are not a shared secret.
+    pub(super) async fn check(&self, deadline: std::time::Instant) -> Result<(), String> {
+        match self {
+            Keys::Secret(_) => Ok(()),
+            Keys::Set(kept) => kept.set_with(None, deadline).await.map(drop),
         }
     }
 
@@ -171,13 +181,13 @@ impl CachedSet {
         let (mut provider, mut hint) = (None, String::new());
         let bytes = match (&self.source, &self.discovers) {
             (KeySource::Url(url), Some(issuer)) => {
-                let document = fetch::get(url).await?;
+                let document = self.fetcher.get(url, None).await?;
                 hint = signing_hint(&document).unwrap_or_default();
                 let explain = |why: String| format!("{why}{hint}");
                 let found = provider.insert(Provider::parse(&document, issuer).map_err(explain)?);
-                fetch::get(found.jwks_uri.as_str()).await.map_err(explain)?
+                self.fetcher.get(found.jwks_uri.as_str(), None).await.map_err(explain)?
             }
-            (KeySource::Url(url), None) => fetch::get(url).await?,
+            (KeySource::Url(url), None) => self.fetcher.get(url, None).await?,
             (KeySource::File(path), _) => read(path).await?,
             (KeySource::Secret(_), _) => {
                 return Err("this issuer has a shared secret, so there is no key set to fetch".to_owned());
@@ -248,7 +258,7 @@ mod tests {
 
     fn file(dir: &tempfile::TempDir) -> (PathBuf, Keys) {
         let path = dir.path().join("keys.json");
-        let keys = Keys::new(&KeySource::File(path.clone()), None);
+        let keys = Keys::new(&KeySource::File(path.clone()), None, Fetcher::Direct);
         (path, keys)
     }
 
@@ -298,7 +308,7 @@ mod tests {
         let url = format!("http://{}/keys", listener.local_addr().unwrap());
         let server =
             tokio::spawn(async move { axum::serve(listener, Router::new().route("/keys", get(silent))).await });
-        let keys = Keys::new(&KeySource::Url(url), None);
+        let keys = Keys::new(&KeySource::Url(url), None, Fetcher::Direct);
         for _ in 0..20 {
             let soon = std::time::Instant::now() + Duration::from_millis(20);
             assert!(keys.matching(&named(Some(1)), soon).await.is_err());
@@ -341,7 +351,13 @@ mod tests {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let server = tokio::spawn(async move { axum::serve(listener, router).await });
-        let at = |path: &str| Keys::new(&KeySource::Url(format!("http://{address}/{path}")), None);
+        let at = |path: &str| {
+            Keys::new(
+                &KeySource::Url(format!("http://{address}/{path}")),
+                None,
+                Fetcher::Direct,
+            )
+        };
         let keys = at("good");
         let all = futures::future::join_all((0..50).map(|_| count(&keys, Some(1)))).await;
         assert!(all.iter().all(|count| *count == Ok(1)));

@@ -16,6 +16,7 @@ pub(crate) mod rooms;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::{Instant, SystemTime};
 
 use jsonwebtoken::errors::ErrorKind;
@@ -28,9 +29,12 @@ pub use self::claims::VerifiedToken;
 pub(super) use self::claims::{Claims, check_audience, quote, unauthenticated};
 use self::discovery::Provider;
 pub use self::discovery::discovery_url;
+use self::fetch::Fetcher;
 use self::keys::Keys;
 pub use self::options::{Condition, Guests, IssuerOptions, OpenIdClient};
+use crate::config::ServiceOptions;
 use crate::error::{Error, Kind};
+use crate::outgoing::Outgoing;
 
 /// The tolerated clock skew between an issuer and this node.
 const LEEWAY_S: u64 = 30;
@@ -87,13 +91,27 @@ pub fn check_keys_url(address: &str) -> Result<(), String> {
     checked.map(drop).map_err(|why| format!("jwks_url: {why}"))
 }
 
-/// All issuers of a node.
-pub struct Issuers(Vec<KnownIssuer>);
+/// Fetches the keys of an issuer that is about to become a setting of the cluster.
+pub(crate) async fn try_keys(
+    settings: Issuer,
+    options: IssuerOptions,
+    outgoing: &Arc<Outgoing>,
+    deadline: Instant,
+) -> Result<(), String> {
+    let issuer = KnownIssuer::new(settings, options, Fetcher::Restricted(Arc::clone(outgoing)));
+    let checked = issuer.keys.check(deadline).await;
+    checked.map_err(|why| issuer.unavailable(&why).detail)
+}
+
+/// All issuers of a node. Clones share the cached keys.
+#[derive(Clone)]
+pub struct Issuers(Vec<Arc<KnownIssuer>>);
 
 /// An issuer with all its settings and its keys.
 pub(super) struct KnownIssuer {
     pub(super) settings: Issuer,
     pub(super) options: IssuerOptions,
+    pub(super) fetcher: Fetcher,
     keys: Keys,
 }
 
@@ -101,12 +119,22 @@ impl Issuers {
     pub(crate) fn new(issuers: &[Issuer], options: &BTreeMap<String, IssuerOptions>) -> Self {
         let known = issuers.iter().map(|settings| {
             let options = options.get(&settings.issuer).cloned().unwrap_or_default();
-            let discovers = options.client.as_ref().map(|_| settings.issuer.clone());
-            KnownIssuer {
-                keys: Keys::new(&settings.keys, discovers),
-                settings: settings.clone(),
-                options,
-            }
+            Arc::new(KnownIssuer::new(settings.clone(), options, Fetcher::Direct))
+        });
+        Self(known.collect())
+    }
+
+    /// Returns a new list. An issuer whose settings are unchanged keeps its cached keys.
+    pub(crate) fn changed(&self, issuers: &[Issuer], all: &ServiceOptions, outgoing: &Arc<Outgoing>) -> Self {
+        let known = issuers.iter().map(|settings| {
+            let options = all.issuers.get(&settings.issuer).cloned().unwrap_or_default();
+            let same = (self.0.iter()).find(|old| old.settings == *settings && old.options == options);
+            let fetcher = match all.stored_issuers.contains(&settings.issuer) {
+                true => Fetcher::Restricted(Arc::clone(outgoing)),
+                false => Fetcher::Direct,
+            };
+            same.cloned()
+                .unwrap_or_else(|| Arc::new(KnownIssuer::new(settings.clone(), options, fetcher)))
         });
         Self(known.collect())
     }
@@ -134,12 +162,14 @@ impl Issuers {
     /// Returns the issuer that has this value of `iss`.
     pub(super) fn named(&self, iss: &Value) -> Result<&KnownIssuer, Error> {
         let found = self.0.iter().find(|known| known.names().any(|name| iss == name));
-        found.ok_or_else(|| unauthenticated(&format!("no such issuer (`iss`) is configured: {}", quote(iss))))
+        found
+            .map(Arc::as_ref)
+            .ok_or_else(|| unauthenticated(&format!("no such issuer (`iss`) is configured: {}", quote(iss))))
     }
 
     /// Returns the issuers that have a client for OpenID Connect.
     pub(super) fn with_clients(&self) -> impl Iterator<Item = (&KnownIssuer, &OpenIdClient)> {
-        (self.0.iter()).filter_map(|issuer| Some((issuer, issuer.options.client.as_ref()?)))
+        (self.0.iter()).filter_map(|issuer| Some((issuer.as_ref(), issuer.options.client.as_ref()?)))
     }
 
     pub fn clients(&self) -> impl Iterator<Item = &OpenIdClient> {
@@ -148,6 +178,16 @@ impl Issuers {
 }
 
 impl KnownIssuer {
+    fn new(settings: Issuer, options: IssuerOptions, fetcher: Fetcher) -> Self {
+        let discovers = options.client.as_ref().map(|_| settings.issuer.clone());
+        Self {
+            keys: Keys::new(&settings.keys, discovers, fetcher.clone()),
+            settings,
+            options,
+            fetcher,
+        }
+    }
+
     /// Returns all values of `iss` that its tokens may have.
     pub(super) fn names(&self) -> impl Iterator<Item = &String> {
         [&self.settings.issuer].into_iter().chain(&self.options.aliases)

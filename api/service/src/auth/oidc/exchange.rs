@@ -9,7 +9,8 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::auth::issuers::discovery::Provider;
-use crate::auth::issuers::{OpenIdClient, fetch, quote};
+use crate::auth::issuers::fetch::Fetcher;
+use crate::auth::issuers::{OpenIdClient, quote};
 
 #[derive(Deserialize)]
 pub(super) struct Tokens {
@@ -26,13 +27,14 @@ enum Secret {
 
 /// Tries each way to send the secret, because issuers announce ways that they do not accept of every client.
 pub(super) async fn tokens(
+    fetcher: &Fetcher,
     provider: &Provider,
     client: &OpenIdClient,
     fields: &[(&str, &str)],
 ) -> Result<Tokens, String> {
     let mut refusal = None;
     for way in ways(provider, client) {
-        let answer = fetch::send(request(provider, client, fields, way)?).await?;
+        let answer = fetcher.send(request(provider, client, fields, way)?).await?;
         let status = answer.status();
         let body: Value = serde_json::from_slice(answer.body()).unwrap_or_default();
         if status.is_success() && body["error"].is_null() {

@@ -95,7 +95,8 @@ fn condition(setting: &str, test: &ClaimTest) -> Result<Condition, String> {
 fn client(settings: &IssuerSettings) -> Result<Option<OpenIdClient>, String> {
     let Some(id) = &settings.client_id else {
         let has_texts = settings.name.is_some() || settings.label.is_some();
-        return match has_texts || settings.client_secret_file.is_some() || settings.scopes.is_some() {
+        let has_secret = settings.client_secret_file.is_some() || settings.client_secret.is_some();
+        return match has_texts || has_secret || settings.scopes.is_some() {
             true => Err("client_secret_file, scopes, name and label need client_id".to_owned()),
             false => Ok(None),
         };
@@ -120,15 +121,25 @@ fn client(settings: &IssuerSettings) -> Result<Option<OpenIdClient>, String> {
         client.scopes.push("email".to_owned());
     }
     let missing = "client_id needs client_secret_file: register the cluster as a confidential web application";
-    let path = settings.client_secret_file.as_ref().ok_or(missing)?;
-    client.secret = read_secret(path).map_err(|why| format!("client_secret_file: {why}"))?;
+    let stored = settings
+        .client_secret
+        .as_ref()
+        .map(|text| one_line("it", text.as_bytes()));
+    let secret = settings.client_secret_file.as_deref().map(read_secret).or(stored);
+    client.secret = secret
+        .ok_or(missing)?
+        .map_err(|why| format!("client_secret_file: {why}"))?;
     Ok(Some(client))
 }
 
 fn read_secret(path: &Path) -> Result<String, String> {
-    let lines = secret::lines(&secret::read(path)?).map_err(|why| format!("{}: {why}", path.display()))?;
+    one_line(path.display(), &secret::read(path)?)
+}
+
+fn one_line(what: impl std::fmt::Display, bytes: &[u8]) -> Result<String, String> {
+    let lines = secret::lines(bytes).map_err(|why| format!("{what}: {why}"))?;
     match lines.try_into() {
         Ok::<[_; 1], _>([(_, line)]) => Ok(line),
-        Err(_) => Err(format!("{} must hold the secret, and no other line", path.display())),
+        Err(_) => Err(format!("{what} must hold the secret, and no other line")),
     }
 }

@@ -19,6 +19,10 @@ pub(crate) struct CallSettings {
     /// `--turn-url` begins with `turn:` or `turns:` [example: /etc/quorate/turn-secret]
     #[arg(long, env = "QUORATE_TURN_SECRET_FILE", value_name = "FILE")]
     pub(crate) turn_secret_file: Option<PathBuf>,
+    /// The secret itself, if it is a setting of the cluster.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub(crate) turn_secret: Option<String>,
     /// Send all media through the TURN server, so that participants do not learn each other's addresses
     /// [default: false]
     #[arg(long, env = "QUORATE_TURN_ONLY", value_name = "BOOL", num_args = 0..=1, require_equals = true,
@@ -27,6 +31,11 @@ pub(crate) struct CallSettings {
 }
 
 impl CallSettings {
+    pub(crate) fn is_empty(&self) -> bool {
+        let has_secret = self.turn_secret_file.is_some() || self.turn_secret.is_some();
+        self.turn_url.is_none() && self.turn_only.is_none() && !has_secret
+    }
+
     pub(crate) fn servers(&self) -> Result<TurnServers, InvalidConfig> {
         let invalid = |text: &str| Err(InvalidConfig(text.to_owned()));
         let mut servers = TurnServers::default();
@@ -44,9 +53,10 @@ impl CallSettings {
             ));
         }
         let has_turn = servers.urls.iter().any(|url| turn::is_turn(url));
-        match (has_turn, &self.turn_secret_file) {
-            (true, Some(path)) => {
-                let secret = read_secret(path).map_err(|why| InvalidConfig(format!("turn-secret-file: {why}")))?;
+        let stored = self.turn_secret.as_ref().map(|text| parse_secret(text.as_bytes()));
+        match (has_turn, self.turn_secret_file.as_deref().map(read_secret).or(stored)) {
+            (true, Some(secret)) => {
+                let secret = secret.map_err(|why| InvalidConfig(format!("turn-secret-file: {why}")))?;
                 servers.secret = Some(secret);
             }
             (true, None) => return invalid("turn-url: a TURN server needs --turn-secret-file"),
@@ -63,7 +73,11 @@ impl CallSettings {
 }
 
 fn read_secret(path: &Path) -> Result<String, String> {
-    let problem = match &secret::lines(&secret::read(path)?)?[..] {
+    parse_secret(&secret::read(path)?).map_err(|why| format!("{}: {why}", path.display()))
+}
+
+fn parse_secret(bytes: &[u8]) -> Result<String, String> {
+    Err(match &secret::lines(bytes)?[..] {
         [] => "it is empty".to_owned(),
         [(_, line)] if line.len() < SECRET_BYTES_MIN => {
             format!("the secret has fewer than {SECRET_BYTES_MIN} characters: make one with `openssl rand -hex 32`")
@@ -74,8 +88,7 @@ fn read_secret(path: &Path) -> Result<String, String> {
         }
         [(_, line)] if !line.starts_with("static-auth-secret") => return Ok(line.clone()),
         _ => "it must hold only the value of coturn's static-auth-secret, on one line".to_owned(),
-    };
-    Err(format!("{}: {problem}", path.display()))
+    })
 }
 
 #[cfg(test)]
@@ -91,6 +104,7 @@ mod tests {
         let settings = CallSettings {
             turn_url: Some(vec![url.to_owned()]),
             turn_secret_file: file.map(|_| path),
+            turn_secret: None,
             turn_only: Some(turn_only),
         };
         settings.servers().map_err(|InvalidConfig(why)| why)

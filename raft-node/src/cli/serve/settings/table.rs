@@ -29,7 +29,8 @@ const OF_ONE_NODE: [&str; 17] = [
 const FILE_START: &str = "\
 # The settings of this Quorate node. Restart it after a change.
 # `quorate serve --help` lists all settings: `--data-dir` is the key data_dir.
-# A node that joins gets the cluster's settings once. Make later changes on all nodes.
+# `quorate setting list` shows those that the cluster holds for all nodes. A key in this file overrides them.
+# A node that joins gets a copy of this file's other settings once. Make later changes of those on all nodes.
 ";
 
 impl Overrides {
@@ -62,7 +63,7 @@ pub(crate) fn parse_assignment(text: &str) -> Result<(String, Value), String> {
     Ok((key, value_of(setting, value.trim())))
 }
 
-fn value_of(setting: &Arg, text: &str) -> Value {
+pub(in crate::cli::serve) fn value_of(setting: &Arg, text: &str) -> Value {
     let form = setting.get_value_names().and_then(<[_]>::first);
     let typed = match form.map(|name| name.as_str()) {
         _ if setting.get_value_delimiter().is_some() => Some(text.split(',').collect::<Vec<_>>().into()),

@@ -1,0 +1,184 @@
+//! An issuer as a setting of the cluster: the keys of its `[[issuer]]` table as a JSON object, with secrets in place of
+//! their files.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_api::KeySource;
+use quorate_service::config::ServiceOptions;
+use quorate_state_machine::settings::{Changes, ISSUER_PREFIX, Values};
+use raft_node::config::Config;
+use raft_node::settings::InForce;
+use raft_node::settings::names::ISSUER_SECRETS;
+use serde_json::Value;
+
+use crate::cli::serve::issuers::IssuerSettings;
+
+const NAME_BYTES_MAX: usize = 40;
+/// The keys that say where a secret is sent, or whose tokens it signs.
+const URLS: [&str; 2] = ["issuer", "jwks_url"];
+
+type Keys = BTreeMap<String, Value>;
+
+/// Parses the stored value of `issuer.NAME`.
+pub(super) fn parse(name: &str, value: &str) -> Result<IssuerSettings, String> {
+    let mut keys = read(value)?;
+    if let Some(key) = keys.keys().find(|key| key.ends_with("_file")) {
+        return Err(match key.as_str() {
+            "jwks_file" => "the cluster stores values, never paths: give jwks_url".to_owned(),
+            _ => "the cluster stores values, never paths: give the text as client_secret or secret".to_owned(),
+        });
+    }
+    let [client_secret, secret] = ISSUER_SECRETS.map(|key| match keys.remove(key) {
+        None => Ok(None),
+        Some(Value::String(text)) if !text.is_empty() => Ok(Some(text)),
+        Some(_) => Err(format!("{key} must be a string that is not empty")),
+    });
+    if keys.contains_key("client_id") {
+        keys.entry("name".to_owned()).or_insert_with(|| name.into());
+    }
+    let parsed = serde_json::from_value(Value::Object(keys.into_iter().collect()));
+    let mut settings: IssuerSettings = parsed.map_err(|error| error.to_string())?;
+    (settings.client_secret, settings.secret) = (client_secret?, secret?);
+    Ok(settings)
+}
+
+/// Returns the value of `issuer.NAME` after the changes of it and of its keys, or `None` if it is removed.
+///
+/// Secrets are never shown, so they are kept unless they are given. A new URL needs them again, because otherwise an
+/// admin could have them sent to any server.
+pub(super) fn edited(name: &str, stored: Option<&String>, asked: &Changes) -> Result<Option<String>, String> {
+    if name.is_empty() || name != sanitized(name) {
+        return Err(format!(
+            "an issuer's name has up to {NAME_BYTES_MAX} letters, digits, `-` and `_`"
+        ));
+    }
+    let (whole, old) = (format!("{ISSUER_PREFIX}{name}"), stored.map(|text| read(text)));
+    let old = old.and_then(Result::ok).unwrap_or_default();
+    let mut new = match asked.0.get(&whole) {
+        Some(None) if stored.is_none() => return Err("the cluster has no such issuer".to_owned()),
+        Some(None) => return Ok(None),
+        Some(Some(text)) => read(text)?,
+        None => old.clone().into_iter().filter(|(key, _)| !is_secret(key)).collect(),
+    };
+    for (typed, value) in &asked.0 {
+        let Some(key) = typed.strip_prefix(&whole).and_then(|rest| rest.strip_prefix('.')) else {
+            continue;
+        };
+        let key = key.replace('-', "_");
+        match value {
+            Some(text) => drop(new.insert(key.clone(), read_key(&key, text.trim()))),
+            None if new.remove(&key).is_some() || old.contains_key(&key) => {}
+            None => return Err(format!("it has no key {key:?}")),
+        }
+    }
+    let needed = match (new.contains_key("client_id"), new.contains_key("jwks_url")) {
+        (true, _) => Some(ISSUER_SECRETS[0]),
+        (false, false) => Some(ISSUER_SECRETS[1]),
+        (false, true) => None,
+    };
+    if let Some((key, secret)) = needed.and_then(|key| old.get_key_value(key))
+        && !new.contains_key(key)
+    {
+        if URLS.iter().any(|url| old.get(*url) != new.get(*url)) {
+            return Err(format!("its URL has changed, so give {key} again"));
+        }
+        new.insert(key.clone(), secret.clone());
+    }
+    Ok(Some(write(&new)))
+}
+
+/// Adds the `[[issuer]]` tables of a node's file. A key that names a file stays if its content cannot be stored.
+pub(super) fn add_own(own: &mut Values, given: &toml::Table, config: &Config, service: &ServiceOptions) {
+    let tables = given.get("issuer").and_then(toml::Value::as_array);
+    for (table, issuer) in tables.into_iter().flatten().zip(&config.accounts.issuers) {
+        let mut keys = of_toml(table);
+        let client = (service.issuers.get(&issuer.issuer)).and_then(|options| options.client.as_ref());
+        if let Some(client) = client {
+            keys.remove("client_secret_file");
+            keys.insert("client_secret".to_owned(), client.secret.clone().into());
+            keys.insert("name".to_owned(), client.name.clone().into());
+        }
+        if let KeySource::Secret(bytes) = &issuer.keys
+            && let Ok(text) = str::from_utf8(bytes)
+        {
+            keys.remove("secret_file");
+            keys.insert("secret".to_owned(), text.into());
+        }
+        let label = client.map_or(issuer.issuer.rsplit("://").next().unwrap_or_default(), |it| &it.name);
+        let first = format!("{ISSUER_PREFIX}{}", sanitized(label));
+        let mut name = first.clone();
+        for number in 2.. {
+            if !own.0.contains_key(&name) {
+                break;
+            }
+            name = format!("{first}-{number}");
+        }
+        own.0.insert(name, write(&keys));
+    }
+}
+
+/// Fails if two issuers have the same `iss`, or the same name in URLs.
+pub(super) fn check_distinct(all: &InForce) -> Result<(), String> {
+    let (mut known, mut names) = (BTreeSet::new(), BTreeSet::new());
+    for issuer in &all.config.accounts.issuers {
+        let options = all.service.issuers.get(&issuer.issuer);
+        let aliases = options.into_iter().flat_map(|options| &options.aliases);
+        let name = options.and_then(|options| Some(&options.client.as_ref()?.name));
+        let repeated = [&issuer.issuer]
+            .into_iter()
+            .chain(aliases)
+            .find(|it| !known.insert(*it));
+        if let Some(text) = repeated.or(name.filter(|name| !names.insert(*name))) {
+            return Err(format!("there is another issuer with the URL or name {text:?}"));
+        }
+    }
+    Ok(())
+}
+
+/// Reads JSON or TOML. The TOML may begin with `[[issuer]]`.
+fn read(text: &str) -> Result<Keys, String> {
+    // The parsers' messages may quote a secret.
+    if text.trim_start().starts_with('{') {
+        let parsed = serde_json::from_str(text);
+        return parsed.map_err(|error| format!("the JSON is invalid at line {}", error.line()));
+    }
+    let table: toml::Table = text.parse().map_err(|_| {
+        "expected the keys of an [[issuer]] table as TOML or JSON; to read them from a file, write @FILE".to_owned()
+    })?;
+    match table.get("issuer").and_then(toml::Value::as_array).map(Vec::as_slice) {
+        None => Ok(of_toml(&table.into())),
+        Some([one]) if table.len() == 1 => Ok(of_toml(one)),
+        Some(_) => Err("give one [[issuer]] table, and nothing else".to_owned()),
+    }
+}
+
+/// Reads the value of one key. A text needs no quotes, and digits stay a text, because no key takes a number.
+fn read_key(key: &str, text: &str) -> Value {
+    let is_structured = !is_secret(key) && (text.starts_with(['[', '{']) || ["true", "false"].contains(&text));
+    let as_toml = || serde_json::to_value(format!("v = {text}").parse::<toml::Table>().ok()?.get("v")?).ok();
+    let parsed = is_structured.then(|| serde_json::from_str(text).ok().or_else(as_toml));
+    parsed.flatten().unwrap_or_else(|| text.into())
+}
+
+fn of_toml(table: &toml::Value) -> Keys {
+    let json = serde_json::to_value(table).and_then(serde_json::from_value);
+    json.unwrap_or_default()
+}
+
+fn write(keys: &Keys) -> String {
+    serde_json::to_string(keys).expect("the keys are strings")
+}
+
+fn is_secret(key: &str) -> bool {
+    ISSUER_SECRETS.contains(&key)
+}
+
+/// Returns the text with `-` for each character that the name of an issuer's setting cannot have.
+fn sanitized(text: &str) -> String {
+    let plain = |c: char| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' };
+    text.trim_end_matches('/')
+        .chars()
+        .take(NAME_BYTES_MAX)
+        .map(plain)
+        .collect()
+}

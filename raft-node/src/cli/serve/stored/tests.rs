@@ -1,0 +1,154 @@
+//! Tests how stored settings are checked, and combined with a node's own.
+
+use super::*;
+
+const LOGIN: &str = "issuer.corp.issuer=https://a.test issuer.corp.client_id=7 issuer.corp.client_secret=plum";
+
+struct Node {
+    own: OwnSettings,
+    start: InForce,
+    stored: Values,
+}
+
+impl Node {
+    fn with(file: &str) -> Self {
+        let text = format!(
+            "id = 1\ndata_dir = 'd'\nclient_addr = '127.0.0.1:1'\npeer_addr = '127.0.0.1:2'\njoin = 'http://a:1'\n{file}"
+        );
+        let settings = parse_file(&text).expect("a good file");
+        let options = settings.run_options().expect("good options");
+        let mut config = settings.into_config().expect("a good configuration");
+        config.accounts.enforced = true;
+        Self {
+            own: OwnSettings::new(&text.parse().expect("TOML"), &config, &options.service),
+            start: InForce {
+                config,
+                service: options.service,
+                erase_within: options.erase_within,
+            },
+            stored: Values::default(),
+        }
+    }
+
+    /// Each word is `NAME=VALUE`, or a name to unset.
+    fn change(&mut self, line: &str) -> Result<(), String> {
+        let words = line.split(' ').map(|word| match word.split_once('=') {
+            Some((name, value)) => (name.to_owned(), Some(value.to_owned())),
+            None => (word.to_owned(), None),
+        });
+        let prepared = self.own.prepare(&self.stored, &Values(words.collect()), &self.start)?;
+        self.stored = self.stored.clone().changed(&prepared.changes);
+        Ok(())
+    }
+
+    fn in_force(&self) -> (InForce, Vec<String>) {
+        let mut result = self.start.clone();
+        let unused = self.own.apply(&self.stored, &mut result);
+        (result, unused.0.into_keys().collect())
+    }
+}
+
+#[test]
+fn every_setting_changes_what_is_in_force() {
+    let lines = [
+        "public-url=https://a.test/",
+        "sign_up=open",
+        "session-ttl=12h",
+        "sign-in-rate=9",
+        "support-page=https://a.test/help",
+        "cors-origin=https://b.test,https://c.test",
+        "push-contact=mailto:ops@a.test",
+        "user-rate-limit=5",
+        "user-rate-burst=6",
+        "file-bytes-max=7",
+        "file-quota=8",
+        "turn-url=stun:a.test",
+        "turn-url=turn:a.test turn-secret=0123456789abcdef",
+        "turn-only=true",
+        "erase-within=1h",
+        "journal-age-max-s=9",
+        "journal-changes-max=10",
+    ];
+    let mut node = Node::with("");
+    for line in lines {
+        let before = node.in_force().0;
+        node.change(line).expect(line);
+        let (after, unused) = node.in_force();
+        let is_same = (&before.config, &before.service) == (&after.config, &after.service);
+        assert!(!is_same || before.erase_within != after.erase_within, "{line}");
+        assert_eq!(unused, [""; 0]);
+    }
+    assert_eq!(node.stored.0.len(), names::all().count());
+}
+
+#[test]
+fn a_wrong_setting_is_refused_with_its_cause() {
+    for (line, why) in [
+        ("sign-up=yes", "sign-up must be \"open\" or \"closed\""),
+        ("session-ttl=400d", "from 1s to 366d"),
+        ("session-ttl=", "unset it"),
+        ("file-quota=10GB", "file-quota must be a whole number"),
+        ("file-bytes-max=0", "must not be zero"),
+        ("user-rate-burst=5", "requires user-rate-limit"),
+        ("turn-url=turn:a.test", "needs turn-secret"),
+        ("turn-url=turn:a.test turn-secret=plum", "fewer than 16"),
+        ("turn-secret-file=/etc/secret", "never paths"),
+        ("auth=open", "belongs to one machine"),
+        ("root-token-file=x", "belongs to one machine"),
+        ("outgoing-allow=10.0.0.0/8", "belongs to one machine"),
+        ("sesion-ttl=1h", "did you mean session-ttl"),
+        (LOGIN, "needs the setting public-url"),
+        (
+            "issuer.a.issuer=a issuer.a.audience=b issuer.a.jwks_file=/k",
+            "never paths",
+        ),
+        (
+            "issuer.a.issuer=a issuer.a.audience=b issuer.a.secret=plum",
+            "at least 32",
+        ),
+        ("issuer.a.issuer=a issuer.a.audiences=b", "unknown field"),
+        ("issuer.a=plum", "TOML or JSON"),
+        ("issuer.a/b={}", "letters, digits"),
+        ("issuer.a", "no such issuer"),
+    ] {
+        // The node's own value must not hide a wrong one.
+        let refused = Node::with("user_rate_limit = 1\nfile_bytes_max = 1").change(line);
+        let refused = refused.expect_err(line);
+        assert!(refused.contains(why) && !refused.contains("plum"), "{line}: {refused}");
+    }
+}
+
+#[test]
+fn a_nodes_own_setting_overrides_its_whole_group() {
+    let mut node = Node::with("user_rate_limit = 0");
+    (node.change("user-rate-limit=5 user-rate-burst=6 file-quota=7")).expect("they are valid");
+    node.stored.0.insert("of-a-later-release".into(), "1".into());
+    let (InForce { config, .. }, unused) = node.in_force();
+    assert_eq!((config.user_rate_limit, config.user_rate_burst), (0, 0));
+    assert_eq!(config.file_quota, 7);
+    assert_eq!(unused, ["of-a-later-release", "user-rate-burst"]);
+    assert_eq!(node.change("file-quota=8"), Ok(()));
+    assert_eq!(node.change("of-a-later-release"), Ok(()));
+}
+
+#[test]
+fn an_issuer_keeps_its_secret_until_its_url_changes() {
+    let mut node = Node::with("");
+    (node.change(&format!("public-url=https://chat.test {LOGIN}"))).expect("it is valid");
+    (node.change("issuer.corp.label=Corp issuer.corp.create_users=false")).expect("it is valid");
+    let (in_force, _) = node.in_force();
+    let client = in_force.service.issuers["https://a.test"].client.clone();
+    let client = client.expect("it has a client");
+    assert_eq!([client.name, client.label, client.secret], ["corp", "Corp", "plum"]);
+    assert!(in_force.service.stored_issuers.contains("https://a.test"));
+    assert!(!in_force.config.accounts.issuers[0].create_users);
+    for (line, why) in [
+        ("issuer.corp.issuer=https://b.test", "give client_secret again"),
+        (r#"issuer.corp={"issuer":"https://b.test","client_id":"7"}"#, "again"),
+        ("public-url", "needs the setting public-url"),
+        (&LOGIN.replace("corp", "other"), "another issuer"),
+    ] {
+        assert!(node.change(line).expect_err(line).contains(why), "{line}");
+    }
+    (node.change("issuer.corp.issuer=https://b.test issuer.corp.client_secret=pear")).expect("it is valid");
+}
