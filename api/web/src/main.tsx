@@ -9,6 +9,7 @@ import { render } from "preact";
 import { openProfile } from "./account/profile.js";
 import { App } from "./app.js";
 import { ui } from "./chat.js";
+import { TrialNotice } from "./cluster/trial.js";
 import { watchVersion } from "./offline/version.js";
 import { hrefOf } from "./routing/route.js";
 
@@ -28,6 +29,7 @@ render(
     <NavigationContext.Provider value={navigation}>
       <SelectPersonContext.Provider value={openProfile}>
         <App />
+        <TrialNotice />
       </SelectPersonContext.Provider>
     </NavigationContext.Provider>
   </UiContext.Provider>,

@@ -16,6 +16,8 @@ const en = {
   ...search.en,
   ...push.en,
 
+  trial: "Trial copy from a backup. Nothing here reaches the real chat.",
+
   // Sign in
   welcome: "Chat that stays up when a server goes down.",
   userName: "User name",
@@ -139,6 +141,8 @@ const zh: Texts = {
   ...rooms.zh,
   ...search.zh,
   ...push.zh,
+
+  trial: "这是从备份恢复的试用副本，这里的操作不会影响正式聊天。",
 
   welcome: "服务器宕机，聊天不断。",
   userName: "用户名",

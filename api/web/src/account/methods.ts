@@ -1,4 +1,4 @@
-import { QuorateError, type SignInMethods, takeTicket } from "@quorate/client";
+import { QuorateError, type SignInMethods, type Ticket, takeTicket } from "@quorate/client";
 import { useEffect, useState } from "preact/hooks";
 import { chat, errorText } from "../chat.js";
 import { t } from "../texts.js";
@@ -6,9 +6,25 @@ import { t } from "../texts.js";
 /** The label of a session that this page begins. */
 export const device = navigator.userAgent.replace(/^Mozilla\/5\.0 /, "").slice(0, 128);
 
+/** The view to which an admin's test of a login returns. Its ticket must not sign anybody in. */
+export const LOGIN_TEST_HASH = "#/admin/login?test";
+let testTicket: Ticket | undefined;
+
+export function takeTestTicket(): Ticket | undefined {
+  const ticket = testTicket;
+  testTicket = undefined;
+  return ticket;
+}
+
 /** Finishes a sign-in if the browser has just come back from an issuer, and otherwise resumes the stored session. */
 export async function signInOrResume(): Promise<unknown> {
   const ticket = takeTicket();
+  if (location.hash === LOGIN_TEST_HASH) {
+    testTicket = ticket;
+    // A later sign-in must not return to this address.
+    location.replace("#/admin/login");
+    return chat.resume();
+  }
   return ticket ? chat.signIn({ ...ticket, device }) : chat.resume();
 }
 

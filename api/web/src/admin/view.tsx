@@ -8,6 +8,7 @@ import { Groups } from "../mentions/groups.js";
 import { ADMIN_SECTIONS, type AdminSection, hrefOf } from "../routing/route.js";
 import { Deleted } from "./deleted.js";
 import { Health } from "./health.js";
+import { Logins } from "./login.js";
 import { People } from "./people.js";
 import { PolicyView } from "./policy.js";
 import { Reports } from "./reports.js";
@@ -19,6 +20,7 @@ const VIEWS = {
   reports: Reports,
   deleted: Deleted,
   policy: PolicyView,
+  login: Logins,
   mail: MailServer,
   health: Health,
   cluster: ClusterView,

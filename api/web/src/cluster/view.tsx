@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { canReachNodes, chat, errorText, timeWithSecondsOf } from "../chat.js";
+import { canReachNodes, chat, errorText, nodes, timeWithSecondsOf } from "../chat.js";
 import { BackupsView } from "./backups.js";
 import { Metrics } from "./metrics.js";
 import { usePolling } from "./polling.js";
@@ -15,7 +15,14 @@ async function metricsOf({ id, client_url }: Cluster["nodes"][number]): Promise<
   }
   try {
     const signal = AbortSignal.timeout(TIMEOUT_MS);
-    const response = await fetch(`${client_url}/metrics`, { signal, cache: "no-store", credentials: "omit" });
+    const get = (headers: Record<string, string>) =>
+      fetch(`${client_url}/metrics`, { signal, headers, cache: "no-store", credentials: "omit" });
+    let response = await get({});
+    // A node with `--metrics-addr` shows its metrics only to admins.
+    const { token } = chat.quorate.sessions;
+    if (response.status === 401 && token !== undefined && nodes.includes(client_url)) {
+      response = await get({ Authorization: `Bearer ${token}` });
+    }
     return response.ok ? [[id, new Metrics(await response.text())]] : [];
   } catch {
     // The node is down or refuses cross-origin requests. Its metrics are shown as missing.

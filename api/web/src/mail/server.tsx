@@ -15,12 +15,19 @@ const { quorate } = chat;
 
 export function MailServer(): VNode {
   const texts = mailTexts();
-  const loaded = useLoaded(() => quorate.get("/v1/mail/server"));
+  const loaded = useLoaded(async () => {
+    const [status, methods] = await Promise.all([quorate.get("/v1/mail/server"), quorate.signInMethods()]);
+    return { ...status, pageUrl: methods.public_url ?? location.origin };
+  });
   const status = loaded.value;
   return (
     <div class="admin-column">
       <p>{texts.purpose}</p>
-      {status ? <ServerForm server={status.server} onChange={loaded.reload} /> : <LoadStatus of={loaded} />}
+      {status ? (
+        <ServerForm server={status.server} pageUrl={status.pageUrl} onChange={loaded.reload} />
+      ) : (
+        <LoadStatus of={loaded} />
+      )}
       {status?.server && <TestForm unsent={status.unsent} />}
     </div>
   );
@@ -28,9 +35,11 @@ export function MailServer(): VNode {
 
 function ServerForm({
   server,
+  pageUrl,
   onChange,
 }: {
   server: components["schemas"]["MailServer"] | undefined;
+  pageUrl: string;
   onChange: () => void;
 }): VNode {
   const texts = mailTexts();
@@ -119,7 +128,7 @@ function ServerForm({
       )}
       <label>
         {texts.baseUrl}
-        <input name="url" type="url" defaultValue={server?.base_url ?? location.origin} required />
+        <input name="url" type="url" defaultValue={server?.base_url ?? pageUrl} required />
       </label>
       <label>
         {texts.digestAfter}

@@ -10,6 +10,7 @@ export const ADMIN_SECTIONS = [
   "reports",
   "deleted",
   "policy",
+  "login",
   "mail",
   "health",
   "cluster",
