@@ -37,6 +37,7 @@ WITHOUT_KEY = (
     "DELETE /v1/sessions/current",
     "POST /v1/sessions/passkey/begin",
     "POST /v1/sessions/passkey/finish",
+    "POST /v1/settings/test-sign-in",
     "POST /v1/sign-in/{issuer}/logout",
     "POST /v1/users/{user}/keys",
     "PUT /v1/users/{user}/password",
@@ -78,6 +79,9 @@ WITHOUT_LOCK = (
     "POST /v1/rooms/{room}/signals",
     "PUT /v1/rooms/{room}/typing",
     "POST /v1/sessions/passkey/begin",
+    "POST /v1/settings",
+    "POST /v1/settings/adopt",
+    "POST /v1/settings/test-sign-in",
     "POST /v1/sign-in/{issuer}/logout",
 )
 
@@ -288,6 +292,10 @@ ANSWERS = {
     "POST /v1/sessions/passkey/begin": "public_key",
     "POST /v1/sessions/passkey/finish": "expires_at token user",
     "DELETE /v1/sessions/{session}": "204",
+    "GET /v1/settings": "settings silent_nodes",
+    "POST /v1/settings": "settings silent_nodes",
+    "POST /v1/settings/adopt": "adopted left_out",
+    "POST /v1/settings/test-sign-in": "issuer user",
     "GET /v1/sign-in": "issuers sign_up",
     "GET /v1/suspensions": "suspensions",
     "GET /v1/sync": "events more position",

@@ -28,6 +28,11 @@ class AcquireLock(TypedDict):
     wait_ms: NotRequired[int]
 
 
+class AdoptedSettings(TypedDict):
+    adopted: list[str]
+    left_out: dict[str, str]
+
+
 class AllUnread(TypedDict):
     edit_mentions: NotRequired[int]
     mentions: int
@@ -755,6 +760,24 @@ class Cluster(TypedDict):
     nodes: list[ClusterNode]
     term: int
     version: int
+
+
+class SettingOverride(TypedDict):
+    node: int
+    reason: NotRequired[str]
+    value: NotRequired[str]
+
+
+class ClusterSetting(TypedDict):
+    default: NotRequired[str]
+    name: str
+    overrides: list[SettingOverride]
+    value: NotRequired[str]
+
+
+class ClusterSettings(TypedDict):
+    settings: list[ClusterSetting]
+    silent_nodes: list[int]
 
 
 class CodeSession(TypedDict):
@@ -3034,6 +3057,11 @@ class SessionList(TypedDict):
     sessions: list[SessionInfo]
 
 
+class SettingChanges(TypedDict):
+    set: NotRequired[dict[str, str]]
+    unset: NotRequired[list[str]]
+
+
 class TicketSession(TypedDict):
     device: NotRequired[str]
     ticket: str
@@ -3054,6 +3082,11 @@ class SignInMethods(TypedDict):
     passkey_domain: NotRequired[str]
     public_url: NotRequired[str]
     sign_up: bool
+
+
+class SignInTest(TypedDict):
+    ticket: str
+    verifier: NotRequired[str]
 
 
 class Skip(TypedDict):
@@ -3077,6 +3110,13 @@ class Sync(TypedDict):
     events: list[FeedEvent]
     more: bool
     position: str
+
+
+class TestedSignIn(TypedDict):
+    admin: NotRequired[bool]
+    display_name: NotRequired[str]
+    issuer: str
+    user: str
 
 
 class Thread(TypedDict):
