@@ -12,7 +12,7 @@ const FILE: &str = "predecessors.json";
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Succession {
     pub(crate) since_ms: u64,
-    /// The id of each related cluster at the place, with the time in its last head.
+    /// The id of each related cluster at the place, with the time of its last write there.
     pub(crate) predecessors: BTreeMap<String, u64>,
     /// Whether an operator has allowed it although they may still write.
     pub(crate) is_forced: bool,

@@ -2,7 +2,7 @@
 //!
 //! Related clusters share their lists of erased users. So a user who is erased in a copy beside the real cluster would
 //! be erased by every restore. A cluster that runs rewrites its head, which says when the next one comes. It counts as
-//! stopped when that one is overdue.
+//! stopped when that one is overdue, and no segment has come either.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -141,7 +141,7 @@ impl<S: StateStore> Scheduled<S> {
             if other.identity.origin != own.identity.origin || other.identity.cluster_id == own.identity.cluster_id {
                 continue;
             }
-            let head = other.head().await?;
+            let head = last_write(other).await?;
             let mut sightings = self.sightings();
             if sightings.place != place {
                 (sightings.place, sightings.heads) = (place.to_owned(), BTreeMap::new());
@@ -157,6 +157,18 @@ impl<S: StateStore> Scheduled<S> {
         }
         Ok(related)
     }
+}
+
+/// Returns the head, moved to the end of the log. A busy or starting cluster may write segments long before its next head.
+async fn last_write(repository: &Repository) -> Result<Option<Head>, Failure> {
+    let Some(mut head) = repository.head().await? else {
+        return Ok(None);
+    };
+    for segment in repository.segments(head.index.saturating_add(1)..u64::MAX).await? {
+        head.index = head.index.max(segment.last);
+        head.complete_ms = head.complete_ms.max(segment.complete_ms);
+    }
+    Ok(Some(head))
 }
 
 impl Worker<'_> {
