@@ -8,13 +8,13 @@ use aead_stream::{NewStream, StreamBE32, StreamPrimitive};
 use aws_lc_rs::hmac;
 use chacha20poly1305::XChaCha20Poly1305;
 use quorate_cli::terminal::exit::Failure;
-use quorate_client::secret;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+use crate::keys::backup_key::{self, KEY_BYTES};
+
 /// The only supported cipher.
 const CIPHER: &str = "XChaCha20-Poly1305, STREAM-BE32";
-const KEY_BYTES: usize = 32;
 /// The cipher's 24-byte nonce, minus the 5 bytes that STREAM appends.
 const NONCE_BYTES: usize = 19;
 /// The STREAM position that is reserved for authenticating the manifest. No piece uses it.
@@ -35,29 +35,7 @@ pub(crate) struct Encryption {
 impl Key {
     /// Reads the file that the option `flag` names.
     pub fn read(flag: &str, path: &Path) -> Result<Self, Failure> {
-        let bytes = secret::read(path).map_err(|why| Failure::Usage(format!("{flag}: {why}")))?;
-        // The error message must not suggest a command that writes a key file, because running it could overwrite the
-        // only copy of this key.
-        Self::parse(&bytes).map_err(|why| {
-            Failure::Usage(format!(
-                "{} does not contain a key of 64 hexadecimal digits: {why}. Keep this file if backups were made \
-                 with it; to create a key in another file, use `openssl rand -hex 32`",
-                path.display()
-            ))
-        })
-    }
-
-    fn parse(bytes: &[u8]) -> Result<Self, String> {
-        let digits = match &secret::lines(bytes)?[..] {
-            [] => return Err("it is empty".to_owned()),
-            [(_, line)] => line.clone(),
-            lines => return Err(format!("it has {} lines", lines.len())),
-        };
-        if !digits.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            return Err("it has characters other than 0-9 and a-f".to_owned());
-        }
-        let key = hex::decode(&digits).ok().and_then(|key| key.try_into().ok());
-        key.map(Self).ok_or_else(|| format!("it has {} digits", digits.len()))
+        backup_key::read(flag, path).map(Self).map_err(Failure::Usage)
     }
 
     /// Returns the HMAC-SHA-256 of a purpose and a value. Nobody can compute it, or learn the value, without the key.
@@ -215,29 +193,5 @@ mod tests {
         assert!(Cipher::open("b", None, None).expect("no key is needed").is_none());
         let plain = Cipher::open("b", Some(&key(1)), None);
         assert!(matches!(plain, Err(Failure::Usage(why)) if why.contains("not encrypted")));
-    }
-
-    #[test]
-    fn key_files_are_read_as_people_save_them() {
-        let digits = "0f".repeat(32);
-        for text in [
-            digits.clone(),
-            format!("{digits}\n"),
-            format!("\u{feff}{digits}\r\n\r\n"),
-            format!("  {} ", digits.to_uppercase()),
-        ] {
-            assert_eq!(Key::parse(text.as_bytes()).expect("a key").0, [15; 32], "{text:?}");
-        }
-        let wide = format!("\u{feff}{digits}\r\n");
-        let wide: Vec<u8> = wide.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        assert_eq!(Key::parse(&wide).expect("a key").0, [15; 32]);
-        for (text, cause) in [
-            (String::new(), "it is empty"),
-            ("0f".repeat(33), "it has 66 digits"),
-            (format!("{digits}\n{digits}"), "it has 2 lines"),
-            (format!("\"{digits}\""), "it has characters other than 0-9 and a-f"),
-        ] {
-            assert_eq!(Key::parse(text.as_bytes()).err().as_deref(), Some(cause));
-        }
     }
 }

@@ -9,7 +9,7 @@ use prometheus::{IntGauge, IntGaugeVec, Opts, Registry};
 use quorate_storage::block_in_place;
 use sha2::{Digest, Sha256};
 
-use crate::backup::cipher::Key;
+use super::backup_key;
 use crate::tasks::FailureLog;
 
 pub(crate) const ROOT_TOKEN: &str = "root token";
@@ -56,8 +56,9 @@ pub(super) fn of(content: impl AsRef<[u8]>) -> u16 {
 }
 
 pub(crate) fn of_backup_key(file: &Path) -> anyhow::Result<u16> {
-    let key = Key::read("backup-key-file", file).map_err(|failure| anyhow::Error::msg(failure.text()))?;
-    Ok(of(key.id()))
+    backup_key::read("backup-key-file", file)
+        .map(of)
+        .map_err(anyhow::Error::msg)
 }
 
 /// Finds the digest of a key in the text of another node's metrics.

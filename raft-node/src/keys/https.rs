@@ -106,9 +106,12 @@ impl Https {
     pub(super) fn sync_file(&self, file: &mut FileState) -> anyhow::Result<()> {
         let mut loaded = self.load_change(&mut file.seen);
         // A symbolic link leads to a file that the operator keeps.
-        if let Some((_, bundle)) = self.current().filter(|_| !self.file.is_symlink()) {
+        if let Some(((begins_s, _), bundle)) = self.current().filter(|_| !self.file.is_symlink()) {
             let text = checksum::add(&bundle.0);
             let is_damaged = loaded.as_ref().is_err_and(anyhow::Error::is::<Damaged>);
+            if is_damaged && self.file_is_newer(&bundle, begins_s) {
+                return loaded.with_context(|| self.file.display().to_string());
+            }
             let is_outdated = match &loaded {
                 Ok(()) => file.seen.as_ref() != Some(&text),
                 // An operator's invalid file stays, and is reported, until there is a newer certificate to store.
@@ -125,6 +128,15 @@ impl Https {
             }
         }
         loaded.with_context(|| self.file.display().to_string())
+    }
+
+    /// An operator may have pasted a certificate between the node's lines while the node was stopped. It must not be
+    /// overwritten.
+    fn file_is_newer(&self, present: &Bundle, begins_s: i64) -> bool {
+        read(&self.file).is_ok_and(|text| {
+            chain::change(&present.0, &text) == Change::New
+                && usable(&text, &self.public.domain).is_ok_and(|(_, validity)| validity.0 >= begins_s)
+        })
     }
 
     fn load_change(&self, seen: &mut Option<String>) -> anyhow::Result<()> {

@@ -12,10 +12,12 @@
 //! | `acme` | the requests to an ACME server |
 //! | `chain`, `checksum` | find damage in certificates, and in the files that the node writes |
 //! | `digests` | lets `quorate doctor` compare the nodes' keys |
+//! | `backup_key` | reads the key that encrypts backups |
 //! | `root_token` | the root tokens, which any node reloads from their file |
 
 mod acme;
 pub mod authority;
+pub(crate) mod backup_key;
 pub(crate) mod chain;
 pub mod checksum;
 pub(crate) mod digests;

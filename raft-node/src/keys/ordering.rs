@@ -110,7 +110,10 @@ impl<S: StateStore> Orders<S> {
         };
         let may_order = self.pacing.may_order(self.members(), now);
         let is_in_force = |it: &Refusal| {
-            it.directory == self.options.directory && it.domain == self.https.public.domain && it.pause.lasts(now_s)
+            it.cluster_id == self.consensus.book.cluster_id()
+                && it.directory == self.options.directory
+                && it.domain == self.https.public.domain
+                && it.pause.lasts(now_s)
         };
         let Some(refusal) = self.refusal.get(&self.consensus)?.filter(is_in_force) else {
             return Ok(may_order.then_some(Step::Order(replaces)));
@@ -200,6 +203,7 @@ impl<S: StateStore> Orders<S> {
             // The next step reports it, when it is stored. `quorate init` may end the node as soon as it is reported.
             Some(asked) if asked > INTERVAL => {
                 self.refusal.unstored = Some(Refusal {
+                    cluster_id: self.consensus.book.cluster_id(),
                     directory: self.options.directory.clone(),
                     domain: self.https.public.domain.clone(),
                     pause: Pause::new(now_s(), asked),

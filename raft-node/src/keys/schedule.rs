@@ -39,6 +39,8 @@ impl Pause {
 /// A refusal with `Retry-After`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Refusal {
+    /// A restored cluster has other accounts, for which the refusal may not hold.
+    pub(super) cluster_id: Option<String>,
     pub(super) directory: String,
     pub(super) domain: String,
     pub(super) pause: Pause,

@@ -138,6 +138,13 @@ fn a_new_file_is_used_only_if_it_is_valid() {
     let (head, tail) = stored.split_once(&first.concat()).unwrap();
     put([head, &[&*own, &issuer, &key].concat(), tail]).unwrap();
     assert!(node.current().unwrap().1.parts().2.starts_with(&own));
+
+    // The same edit on a stopped node is reported, and kept.
+    let edited = [head, &issue().concat(), tail].concat();
+    fs::write(&node.file, &edited).unwrap();
+    let error = node.sync_file(&mut FileState::default()).unwrap_err();
+    assert!(format!("{error:#}").contains("If you have edited it"));
+    assert_eq!(read(&node.file).unwrap(), edited);
 }
 
 #[test]
