@@ -1,5 +1,8 @@
 //! Both kinds of certificates are renewed under load, with Pebble as the ACME server.
 
+mod damage;
+mod order_times;
+
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -26,13 +29,13 @@ fn client(authority: &str, machine: &Machine) -> Client {
 }
 
 /// Starts Pebble, and a name server that sends it to `validated`. Returns them, and the root of what Pebble issues.
-async fn start_pebble(host: &Machine, validated: &Machine) -> ([Process; 2], String) {
+async fn start_pebble(host: &Machine, validated: &Machine, lifetime_s: u64) -> ([Process; 2], String) {
     let ip = host.ip;
     host.run(&format!("cert --dir node 1={ip}")).await;
     let settings = json!({"pebble": {
         "listenAddress": format!("{ip}:7100"), "managementListenAddress": format!("{ip}:7200"),
         "certificate": host.path("node-1.crt"), "privateKey": host.path("node-1.key"),
-        "tlsPort": 7100, "certificateValidityPeriod": 45,
+        "tlsPort": 7100, "certificateValidityPeriod": lifetime_s,
     }});
     std::fs::write(host.path("pebble.json"), settings.to_string()).unwrap();
     let lines = [
@@ -70,6 +73,17 @@ async fn start_pebble(host: &Machine, validated: &Machine) -> ([Process; 2], Str
     )
 }
 
+fn pebble_origin(host: &Machine) -> String {
+    format!("https://{}:7100", host.ip)
+}
+
+/// Returns the flags of `init` for an ACME server on `host`.
+fn acme_flags(host: &Machine, origin: &str) -> String {
+    let authority = host.path("ca.crt");
+    let authority = authority.display();
+    format!("--domain {DOMAIN} --skip-dns-check --acme-directory {origin}/dir --set acme_ca_file={authority}")
+}
+
 mod long {
     use super::*;
 
@@ -78,12 +92,8 @@ mod long {
         let [nodes @ .., acme] = machines::<4>();
         let [one, two, three] = &nodes;
         // The third machine answers the challenges, so the first certificate comes only when it has joined.
-        let ([names, pebble], root) = start_pebble(&acme, three).await;
-        let flags = format!(
-            "--domain {DOMAIN} --skip-dns-check --acme-directory https://{}:7100/dir --set acme_ca_file={} --set certificate_lifetime=20s",
-            acme.ip,
-            acme.path("ca.crt").display()
-        );
+        let ([names, pebble], root) = start_pebble(&acme, three, 45).await;
+        let flags = acme_flags(&acme, &pebble_origin(&acme)) + " --set certificate_lifetime=20s";
         one.init(&flags).await;
         for machine in [two, three] {
             machine.join(&one.token("").await).await;
