@@ -15,7 +15,7 @@ use quorate_state_machine::{
 use tokio::sync::{broadcast, watch};
 
 use crate::files::store::SharedFileStore;
-use crate::settings::NodeSettings;
+use crate::settings::node::NodeSettings;
 
 pub type SharedReplica = Arc<dyn Replica>;
 

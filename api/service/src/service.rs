@@ -167,6 +167,27 @@ impl Service {
         service
     }
 
+    /// Returns the values in force of the settings that the cluster can change.
+    #[doc(hidden)]
+    pub fn settings(&self) -> Arc<Settings> {
+        self.settings.load_full()
+    }
+
+    /// Puts new values in force. Unchanged issuers keep their cached keys, and unchanged rates keep their counts.
+    #[doc(hidden)]
+    pub fn change_settings(&self, limits: &Limits, accounts: &Accounts, options: &ServiceOptions) {
+        let before = self.settings();
+        let issuers = before.issuers.changed(&accounts.issuers, options, &self.outgoing);
+        let rate = |limits: &Limits| (limits.user_requests_per_s, limits.user_requests_burst);
+        if rate(limits) != rate(&before.limits) {
+            self.user_rate.change(limits);
+        }
+        self.sign_ins.change(options.sign_in_rate);
+        self.push.change_contact(accounts.push_contact.clone());
+        let settings = Settings::new(limits, accounts, options, issuers);
+        self.settings.store(Arc::new(settings));
+    }
+
     /// Completes when this node has been unready for so long that a stream should move to another node.
     pub fn cut_off(&self) -> impl Future<Output = ()> + Send + use<> {
         Arc::clone(&self.cut_off).notified_owned()

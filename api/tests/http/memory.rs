@@ -15,7 +15,7 @@ use quorate_service::replica::{
     AdminError, Backup, BackupFile, ChangeKind, ChangeStep, ClusterNode, ClusterStatus, Level, MembershipChange,
     NewNode, NodeStatus, RaftState, ReadOptions, Replica, ReplicaError, Verification, WriteOptions, WriteResult,
 };
-use quorate_service::settings::{Comparison, NodeSettings, Prepared};
+use quorate_service::settings::node::{Comparison, NodeSettings, Prepared};
 use quorate_state_machine::accounts::mail::server::has_mail;
 use quorate_state_machine::backups::{Plan, ScheduleBackups};
 use quorate_state_machine::bus::hooks;
@@ -362,8 +362,8 @@ struct AnySettings;
 
 impl NodeSettings for AnySettings {
     fn prepare(&self, _: &Values, asked: &Changes) -> Result<Prepared, String> {
-        let (changes, new_issuers) = (asked.clone(), Vec::new());
-        Ok(Prepared { changes, new_issuers })
+        let (changes, new_keys) = (asked.clone(), Vec::new());
+        Ok(Prepared { changes, new_keys })
     }
 
     fn list(&self, _: &Values, _: Revision, _: Instant) -> BoxFuture<'_, quorate_client::wire::ClusterSettings> {

@@ -13,7 +13,7 @@ use quorate_service::replica::{
     AdminError, Backup, BackupProgress, ClusterStatus, DiskProgress, Level, MembershipChange, NewNode, NodeStatus,
     ReadOptions, Replica, ReplicaError, Verification, WriteOptions, WriteResult,
 };
-use quorate_service::settings::NodeSettings;
+use quorate_service::settings::node::NodeSettings;
 use quorate_service::trial;
 use quorate_state_machine::accounts::mail::server::has_mail;
 use quorate_state_machine::backups::{Plan, ScheduleBackups};

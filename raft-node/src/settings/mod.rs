@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use quorate_service::config::ServiceOptions;
-use quorate_service::settings::Prepared;
+use quorate_service::settings::node::Prepared;
 use quorate_state_machine::settings::{self, Changes, Values};
 use quorate_storage::state::StateStore;
 use tokio::sync::watch;

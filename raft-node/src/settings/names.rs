@@ -50,7 +50,7 @@ pub fn in_groups(values: &Values) -> Vec<Values> {
 }
 
 /// Returns the value without its secrets.
-pub(super) fn shown(name: &str, value: &str) -> String {
+pub(super) fn redacted(name: &str, value: &str) -> String {
     if name.starts_with(ISSUER_PREFIX) {
         let mut keys: serde_json::Map<_, _> = serde_json::from_str(value).unwrap_or_default();
         keys.retain(|key, _| !ISSUER_SECRETS.contains(&key.as_str()));

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use futures::future::{BoxFuture, join_all};
 use quorate_client::wire::{ClusterSetting, ClusterSettings, SettingOverride};
-use quorate_service::settings::{Comparison, NodeSettings, Prepared};
+use quorate_service::settings::node::{Comparison, NodeSettings, Prepared};
 use quorate_state_machine::Revision;
 use quorate_state_machine::settings::{Changes, SETTINGS, Values};
 use quorate_storage::state::StateStore;
@@ -34,7 +34,12 @@ impl<S: StateStore> Settings<S> {
         }
         self.refresh();
         let own = self.parser.iter().flat_map(|parser| &parser.0.own().0);
-        let own = own.map(|(name, value)| (name.clone(), (names::shown(name, value), Sha256::digest(value).into())));
+        let own = own.map(|(name, value)| {
+            (
+                name.clone(),
+                (names::redacted(name, value), Sha256::digest(value).into()),
+            )
+        });
         Reply::Settings {
             own: own.collect(),
             unused: self.seen().unused.0.clone(),
@@ -68,7 +73,7 @@ impl<S: StateStore> Settings<S> {
     fn describe(&self, name: &str, stored: &Values, reports: &BTreeMap<u64, Report>) -> ClusterSetting {
         let mut setting = ClusterSetting::default();
         setting.name = name.to_owned();
-        setting.value = stored.0.get(name).map(|value| names::shown(name, value));
+        setting.value = stored.0.get(name).map(|value| names::redacted(name, value));
         setting.default = self.parser.as_ref().and_then(|parser| parser.0.default_of(name));
         for (node, report) in reports {
             let mut it = SettingOverride::default();

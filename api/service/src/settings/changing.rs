@@ -2,16 +2,19 @@
 
 use futures::future::try_join_all;
 use quorate_client::wire::{AdoptedSettings, ClusterSettings};
-use quorate_state_machine::Code;
 use quorate_state_machine::feeds::audit::AuditAction;
 use quorate_state_machine::settings::{ChangeSettings, Changes, GetSettings, SettingsRow, Values};
+use quorate_state_machine::{Caller, Code};
 
-use super::NodeSettings;
+use super::node::NodeSettings;
 use crate::auth::issuers;
 use crate::context::Context;
 use crate::dispatch::{Committed, Consistency, WriteTerms};
 use crate::error::Error;
 use crate::service::Service;
+
+/// A short journal loses audit records, and frequent erasures load every disk. So these are the operator's.
+const FOR_ROOT: [&str; 3] = ["erase-within", "journal-age-max-s", "journal-changes-max"];
 
 pub async fn list(service: &Service, context: &Context<'_>, row: &SettingsRow) -> Result<ClusterSettings, Error> {
     Ok(node(service)?.list(&row.values, row.rev, context.deadline).await)
@@ -60,8 +63,12 @@ async fn read_for_change(service: &Service, context: &Context<'_>) -> Result<Set
 async fn check(service: &Service, context: &Context<'_>, stored: &Values, asked: &Changes) -> Result<Changes, Error> {
     let prepared = node(service)?.prepare(stored, asked);
     let prepared = prepared.map_err(|why| Error::bad_request(format!("invalid setting: {why}")))?;
-    let tries = prepared.new_issuers.into_iter();
-    let tries = tries.map(|(issuer, options)| issuers::try_keys(issuer, options, &service.outgoing, context.deadline));
+    let for_root = FOR_ROOT.into_iter().find(|name| prepared.changes.0.contains_key(*name));
+    if let Some(name) = for_root.filter(|_| context.caller != Caller::Root) {
+        return Err(Error::forbidden(format!("only root may change {name}")));
+    }
+    let tries = prepared.new_keys.into_iter();
+    let tries = tries.map(|keys| issuers::try_keys(keys, &service.outgoing, context.deadline));
     try_join_all(tries).await.map_err(conflict)?;
     Ok(prepared.changes)
 }

@@ -7,9 +7,10 @@ mod tests;
 use std::collections::BTreeSet;
 
 use clap::Arg;
+use quorate_api::KeySource;
 use quorate_client::secret;
 use quorate_service::config::ServiceOptions;
-use quorate_service::settings::Prepared;
+use quorate_service::settings::node::{NewKeys, Prepared};
 use quorate_state_machine::settings::{Changes, ISSUER_PREFIX, Values};
 use raft_node::config::{Config, InvalidConfig};
 use raft_node::settings::names::{self, PUBLIC_URL, TURN_SECRET};
@@ -88,21 +89,27 @@ impl Parser for OwnSettings {
             (result, problems)
         };
         let (before, old_problems) = resolve(stored);
-        let (mut after, problems) = resolve(&stored.clone().changed(&changes));
+        let (after, problems) = resolve(&stored.clone().changed(&changes));
         // A setting that this node could not use before must not block changes of the others.
         let is_new = |name: &String| changes.0.contains_key(name) || !old_problems.0.contains_key(name);
         if let Some((_, why)) = problems.0.into_iter().find(|(name, _)| is_new(name)) {
             return Err(why);
         }
-        let mut new_issuers = Vec::new();
-        for issuer in after.config.accounts.issuers {
+        let mut new_keys = Vec::new();
+        for issuer in &after.config.accounts.issuers {
             let mut old = before.config.accounts.issuers.iter();
-            if !old.any(|old| old.issuer == issuer.issuer && old.keys == issuer.keys) {
-                let options = after.service.issuers.remove(&issuer.issuer).unwrap_or_default();
-                new_issuers.push((issuer, options));
+            if let KeySource::Url(url) = &issuer.keys
+                && !old.any(|old| old.issuer == issuer.issuer && old.keys == issuer.keys)
+            {
+                let options = after.service.issuers.get(&issuer.issuer);
+                new_keys.push(NewKeys {
+                    issuer: issuer.issuer.clone(),
+                    url: url.clone(),
+                    is_discovery: options.is_some_and(|options| options.client.is_some()),
+                });
             }
         }
-        Ok(Prepared { changes, new_issuers })
+        Ok(Prepared { changes, new_keys })
     }
 }
 

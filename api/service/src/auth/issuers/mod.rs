@@ -35,6 +35,7 @@ pub use self::options::{Condition, Guests, IssuerOptions, OpenIdClient};
 use crate::config::ServiceOptions;
 use crate::error::{Error, Kind};
 use crate::outgoing::Outgoing;
+use crate::settings::node::NewKeys;
 
 /// The tolerated clock skew between an issuer and this node.
 const LEEWAY_S: u64 = 30;
@@ -92,15 +93,12 @@ pub fn check_keys_url(address: &str) -> Result<(), String> {
 }
 
 /// Fetches the keys of an issuer that is about to become a setting of the cluster.
-pub(crate) async fn try_keys(
-    settings: Issuer,
-    options: IssuerOptions,
-    outgoing: &Arc<Outgoing>,
-    deadline: Instant,
-) -> Result<(), String> {
-    let issuer = KnownIssuer::new(settings, options, Fetcher::Restricted(Arc::clone(outgoing)));
-    let checked = issuer.keys.check(deadline).await;
-    checked.map_err(|why| issuer.unavailable(&why).detail)
+pub(crate) async fn try_keys(new: NewKeys, outgoing: &Arc<Outgoing>, deadline: Instant) -> Result<(), String> {
+    let (issuer, fetcher) = (new.issuer, Fetcher::Restricted(Arc::clone(outgoing)));
+    let discovers = new.is_discovery.then(|| issuer.clone());
+    let keys = Keys::new(&KeySource::Url(new.url), discovers, fetcher);
+    let checked = keys.check(deadline).await;
+    checked.map_err(|why| format!("the keys of {issuer} are not available: {why}"))
 }
 
 /// All issuers of a node. Clones share the cached keys.

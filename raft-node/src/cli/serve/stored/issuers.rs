@@ -60,6 +60,7 @@ pub(super) fn edited(name: &str, stored: Option<&String>, asked: &Changes) -> Re
         Some(Some(text)) => read(text)?,
         None => old.clone().into_iter().filter(|(key, _)| !is_secret(key)).collect(),
     };
+    let mut kept = old.clone();
     for (typed, value) in &asked.0 {
         let Some(key) = typed.strip_prefix(&whole).and_then(|rest| rest.strip_prefix('.')) else {
             continue;
@@ -67,7 +68,7 @@ pub(super) fn edited(name: &str, stored: Option<&String>, asked: &Changes) -> Re
         let key = key.replace('-', "_");
         match value {
             Some(text) => drop(new.insert(key.clone(), read_key(&key, text.trim()))),
-            None if new.remove(&key).is_some() || old.contains_key(&key) => {}
+            None if new.remove(&key).or(kept.remove(&key)).is_some() => {}
             None => return Err(format!("it has no key {key:?}")),
         }
     }
@@ -76,7 +77,7 @@ pub(super) fn edited(name: &str, stored: Option<&String>, asked: &Changes) -> Re
         (false, false) => Some(ISSUER_SECRETS[1]),
         (false, true) => None,
     };
-    if let Some((key, secret)) = needed.and_then(|key| old.get_key_value(key))
+    if let Some((key, secret)) = needed.and_then(|key| kept.get_key_value(key))
         && !new.contains_key(key)
     {
         if URLS.iter().any(|url| old.get(*url) != new.get(*url)) {

@@ -145,6 +145,7 @@ fn an_issuer_keeps_its_secret_until_its_url_changes() {
     for (line, why) in [
         ("issuer.corp.issuer=https://b.test", "give client_secret again"),
         (r#"issuer.corp={"issuer":"https://b.test","client_id":"7"}"#, "again"),
+        ("issuer.corp.client_secret", "client_id needs client_secret"),
         ("public-url", "needs the setting public-url"),
         (&LOGIN.replace("corp", "other"), "another issuer"),
     ] {
