@@ -24,6 +24,9 @@ x-node: &node
     # Lets you run `quorate` commands in the container.
     QUORATE_TOKEN: ${QUORATE_ROOT_TOKEN}
     QUORATE_TRUSTED_PROXY: 172.31.71.9
+    # If all volumes are empty, the cluster begins with the backups in this place (docs/operations/containers.md).
+    QUORATE_RESTORE_FROM: ${QUORATE_RESTORE_FROM:-}
+    QUORATE_RESTORE_UNTIL: ${QUORATE_RESTORE_UNTIL:-}
 
 services:
   node1:

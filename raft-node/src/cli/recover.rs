@@ -34,7 +34,8 @@ their data directories, start those nodes instead, and no data is lost.
   4. On that node, move the old directory away, and move the new one into its place.
   5. Start a new cluster on the machines that you have now. All other nodes start with empty data
      directories. Add more nodes once the cluster is running. If the old cluster was made with
-     `quorate init`, follow step 3 of `quorate backup restore --help`.
+     `quorate init`, move /etc/quorate/quorate.toml away, and run `quorate init` with the same flags.
+     On the other machines, also move /var/lib/quorate-keys away, and run `quorate join`.
 
 The old directories are not modified. Nodes that use them can never join the new cluster.
 

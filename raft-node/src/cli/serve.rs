@@ -6,6 +6,7 @@
 
 mod issuers;
 mod keys;
+mod restore;
 pub(super) mod settings;
 pub(super) mod stored;
 #[cfg(test)]
@@ -28,6 +29,7 @@ use raft_node::keys::root_token;
 use raft_node::lifecycle::check::{self, Findings};
 use raft_node::lifecycle::logging::{self, Logging};
 use raft_node::lifecycle::{process, self_replacement};
+use raft_node::s3;
 use raft_node::settings::SharedParser;
 
 use self::settings::logs::LogFormat;
@@ -78,6 +80,8 @@ impl Serve {
         let token_file = settings.accounts.root_token_file.clone();
         let invalid = |error: InvalidConfig| Failure::Usage(secret::redact_quoted(&error.0));
         let mut options = settings.run_options().map_err(invalid)?;
+        let restore = settings.first_restore(output).map_err(invalid)?;
+        let credentials_file = settings.bucket_credentials_file();
         let mut config = settings.into_config().map_err(invalid)?;
         config.tls.ca_file = ca_file;
         let own = OwnSettings::new(&shared, &config, &options.service);
@@ -105,6 +109,10 @@ impl Serve {
         if let Some(path) = &options.backup_key_file {
             advice.extend(Key::read("backup-key-file", path).err().map(|failure| failure.text()));
         }
+        if let Some(path) = credentials_file {
+            advice.extend(s3::read_credentials_file(&path).err().map(|invalid| invalid.0));
+            s3::use_credentials_file(path);
+        }
         let filter_warning = filter.as_deref().and_then(logging::filter_warning);
         if self.check {
             advice.extend(filter_warning);
@@ -120,7 +128,7 @@ impl Serve {
         for advice in advice {
             tracing::warn!("{advice}");
         }
-        process::run(config, options, logging, worker_threads, token_file)
+        process::run(config, options, logging, worker_threads, token_file, restore)
     }
 }
 

@@ -19,6 +19,7 @@ pub(crate) struct AwaitingPeers {
     missing: watch::Receiver<Vec<u64>>,
     /// The channel that watchers subscribe to. Its revision never changes while the node waits for its peers.
     revision: watch::Sender<u64>,
+    has_data: bool,
 }
 
 impl AwaitingPeers {
@@ -28,11 +29,26 @@ impl AwaitingPeers {
             home,
             missing,
             revision,
+            has_data: true,
+        }
+    }
+
+    /// For a node that has yet to restore its data.
+    pub(crate) fn before_restore(home: WaiterNode, missing: watch::Receiver<Vec<u64>>) -> Self {
+        Self {
+            has_data: false,
+            ..Self::new(home, missing)
         }
     }
 
     fn reason(&self) -> String {
         let missing = &*self.missing.borrow();
+        if !self.has_data {
+            return match missing.is_empty() {
+                true => "it is restoring a backup".to_owned(),
+                false => format!("it restores a backup once the nodes {missing:?} have started with empty directories"),
+            };
+        }
         if missing.is_empty() {
             return "it holds the restored or recovered data for a new cluster, which is starting".to_owned();
         }

@@ -12,6 +12,8 @@ pub mod descriptors;
 mod encryption;
 #[doc(hidden)]
 pub mod file_owner;
+#[doc(hidden)]
+pub mod first_restore;
 mod gauges;
 pub(crate) mod join;
 #[doc(hidden)]
@@ -28,3 +30,4 @@ mod setting_gauges;
 pub mod start;
 
 pub mod supervisor;
+mod trial;

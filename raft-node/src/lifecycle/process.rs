@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use quorate_cli::terminal::exit::Failure;
 
 use super::file_owner::create_files_for_node;
+use super::first_restore::FirstRestore;
 use super::logging::Logging;
 use super::serve::{RunOptions, run_with};
 use crate::config::Config;
@@ -20,6 +21,7 @@ pub fn run(
     logging: Logging,
     worker_threads: Option<u8>,
     token_file: Option<PathBuf>,
+    restore: Option<FirstRestore>,
 ) -> Result<(), Failure> {
     let keys_dir = options.keys.as_ref().map(|keys| keys.dir.as_path());
     if let Err(warning) = create_files_for_node(&config.data_dir, keys_dir) {
@@ -34,6 +36,9 @@ pub fn run(
         .enable_all()
         .build()
         .map_err(Failure::local)?;
+    if let Some(restore) = restore {
+        runtime.block_on(Box::pin(restore.run(&config, &options)))?;
+    }
     // The runtime must be dropped before the process exits. A thread that is still inside RocksDB while static
     // objects are destroyed would abort the process.
     let dropped = logging.count_dropped();

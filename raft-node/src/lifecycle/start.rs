@@ -4,12 +4,14 @@
 use std::sync::Arc;
 
 use quorate_storage::log::LogStore;
+use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::StateStore;
 use tokio_util::sync::CancellationToken;
 
 use super::bootstrap::{bootstrap, wiped_message};
 use super::join::{JoinMode, join_as};
 use super::self_replacement::mark_if_id_must_change;
+use super::trial;
 use crate::config::Config;
 use crate::consensus::events::IdRefused;
 use crate::node::subjects::Subjects;
@@ -39,6 +41,9 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     parts: Parts<L, S>,
     stop_peers: CancellationToken,
 ) -> anyhow::Result<Arc<NodeCore<S>>> {
+    if let Some(on_disk) = on_disk.filter(|it| NodeDir::is_trial_in(it.dir.path())) {
+        trial::enter(config, on_disk.options.metrics_addr)?;
+    }
     let subjects = Subjects::build(config, &parts, on_disk).await?;
     if matches!(joining, JoinMode::AtOwnAddress | JoinMode::Enrolled { .. }) && !config.join.is_empty() {
         subjects.consensus.expect_rejoin();

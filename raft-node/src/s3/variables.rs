@@ -9,6 +9,12 @@ use quorate_client::secret;
 use super::InvalidSettings;
 
 const PREFIX: &str = "AWS_";
+/// The environment may say where the store is, if the file does not. The names of a group mean the same.
+const OF_THE_STORE: [&[&str]; 3] = [
+    &["AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT"],
+    &["AWS_REGION", "AWS_DEFAULT_REGION"],
+    &["AWS_CA_BUNDLE"],
+];
 
 /// Like the environment, the file is the same for the whole process.
 static FILE: OnceLock<PathBuf> = OnceLock::new();
@@ -21,10 +27,17 @@ pub fn use_credentials_file(path: PathBuf) {
 /// Returns the file's variables, unless the environment has credentials. Two accounts are never mixed.
 pub fn variables() -> Result<Vec<(OsString, OsString)>, InvalidSettings> {
     let has_key = std::env::var_os("AWS_ACCESS_KEY_ID").is_some_and(|key| !key.is_empty());
-    match FILE.get().filter(|_| !has_key) {
-        Some(path) => read_credentials_file(path),
-        None => Ok(std::env::vars_os().collect()),
+    let Some(path) = FILE.get().filter(|_| !has_key) else {
+        return Ok(std::env::vars_os().collect());
+    };
+    let mut all = read_credentials_file(path)?;
+    for group in OF_THE_STORE {
+        let is_in_group = |(name, _): &(OsString, OsString)| group.iter().any(|member| name == *member);
+        if !all.iter().any(is_in_group) {
+            all.extend(std::env::vars_os().filter(is_in_group));
+        }
     }
+    Ok(all)
 }
 
 /// Returns the variables that this process uses, in the form of the file.

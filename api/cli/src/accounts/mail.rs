@@ -10,6 +10,7 @@ use quorate_names::duration;
 use serde_json::json;
 
 use super::push_apps::read_secret;
+use crate::cluster::doctor::restore::FORMER_MAIL_KEY;
 use crate::links;
 use crate::terminal::confirmation::Confirmation;
 use crate::terminal::exit::Failure;
@@ -88,11 +89,22 @@ impl Mail {
         let done = match self {
             Self::Set(set) => {
                 client.put_mail_server(&set.settings(&client).await?).await?;
+                forget_former_server(&client).await;
                 "saved; try it with `quorate mail test ADDRESS`"
             }
             Self::Status => {
                 let status = client.mail_status().await?;
-                return output.value(&status, || escape_text(&describe_server(&status)));
+                let mut text = escape_text(&describe_server(&status));
+                if status.server.is_none()
+                    && let Ok(former) = client.data(FORMER_MAIL_KEY).await
+                    && let Some(command) = former.value.as_str()
+                {
+                    text += &format!(
+                        " since the restore. To use the former server:\n  {}",
+                        escape_text(command)
+                    );
+                }
+                return output.value(&status, || text);
             }
             Self::Test { email } => {
                 client.test_mail(&email).await?;
@@ -101,6 +113,7 @@ impl Mail {
             Self::Off(confirmation) => {
                 confirmation.ask("Unsent mails are dropped, and the links of sent mails stop working.")?;
                 client.delete_mail_server().await?;
+                forget_former_server(&client).await;
                 "e-mail is off"
             }
             Self::Address { email, digests } => {
@@ -141,6 +154,13 @@ impl SetServer {
         new.password = self.password_file.as_deref().map(read_secret).transpose()?;
         new.digest_after_ms = Some(self.digest_after.as_millis() as u64);
         Ok(new)
+    }
+}
+
+/// Ends the reminder that a restore has left in root's data. Usually there is none.
+async fn forget_former_server(client: &Client) {
+    if client.data(FORMER_MAIL_KEY).await.is_ok() {
+        drop(client.delete_data(FORMER_MAIL_KEY).await);
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod certificates;
 mod machine;
+mod restore;
 
 use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;

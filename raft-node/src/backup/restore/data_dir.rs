@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::contents::{ExtractTo, FileCounts};
 use super::source::{Built, Erased, Source};
-use super::{deletions, former_mail, now_us};
+use super::{deletions, former_mail, issuers, now_us};
 use crate::backup::repository::format_ms;
 
 #[derive(Debug, Serialize)]
@@ -91,6 +91,7 @@ pub async fn finish_seed(
         .await?;
     let work_dir = seed.incoming_dir().join("later");
     erased.deletions = deletions::repeat((source, &built), &relatives, None, &work_dir, output).await?;
+    erased.issuers = issuers::take_newest((source, &built), &relatives, &work_dir, output).await?;
     if let Some(command) = mail {
         former_mail::keep(&built.state, &command)?;
     }
@@ -124,7 +125,7 @@ pub fn cluster_start_us(written_ms: u64, output: &Output) -> u64 {
 /// If running as root, gives everything in `dir` to the owner of `dir`. Root often restores for a service that runs as
 /// another user.
 pub fn chown_to_dir_owner(dir: &Path) -> std::io::Result<()> {
-    use std::os::unix::fs::{MetadataExt, chown};
+    use std::os::unix::fs::{MetadataExt, lchown};
     let owner = std::fs::metadata(dir)?;
     if !nix::unistd::geteuid().is_root() || owner.uid() == 0 {
         return Ok(());
@@ -133,7 +134,7 @@ pub fn chown_to_dir_owner(dir: &Path) -> std::io::Result<()> {
     while let Some(dir) = dirs.pop() {
         for entry in std::fs::read_dir(dir)? {
             let entry = entry?;
-            chown(entry.path(), Some(owner.uid()), Some(owner.gid()))?;
+            lchown(entry.path(), Some(owner.uid()), Some(owner.gid()))?;
             if entry.file_type()?.is_dir() {
                 dirs.push(entry.path());
             }

@@ -11,7 +11,7 @@ use quorate_state_machine::{Revision, RoomId};
 use quorate_storage::state::{RocksState, StateStore};
 use serde::Serialize;
 
-use super::source::{Built, Kind, Source};
+use super::source::{Built, Source};
 use super::{now_us, remove_if_present};
 use crate::backup::repository::relatives::Relatives;
 use crate::backup::repository::timeline::Until;
@@ -57,7 +57,8 @@ pub(super) async fn repeat(
     let repeated = async {
         let (mut repeated, restored) = (None::<Repeated>, Revision(built.revision));
         for repository in repositories_to_compare(source, built, relatives, output)? {
-            let Some((later, until_ms)) = build_later(&repository, built, only, work_dir, output).await? else {
+            let warnings = (output, "later deletions are not repeated");
+            let Some((later, until_ms)) = build_later(&repository, built, only, work_dir, warnings).await? else {
                 warn_unused(&repository, "it has no later state", output);
                 continue;
             };
@@ -115,11 +116,9 @@ fn repositories_to_compare(
         let why = "the place has no scheduled backups, so no deletion is repeated";
         output.warn(UNKNOWN, why);
     }
-    // A recovery is as new as the backups, or newer.
-    let is_newest = matches!(source.kind, Kind::Scheduled(_, _, Until::Latest | Until::Readable));
     for related in &relatives.0 {
         match related.repository.clone().with_key(source.key.as_ref()) {
-            Ok(_) if related.is_own && is_newest => {}
+            Ok(_) if related.is_own && source.is_newest() => {}
             Ok(opened) if related.is_own => later.push(opened),
             _ if related.until_ms <= built.at_ms => {}
             Ok(opened) if related.is_successor => later.push(opened),
@@ -156,12 +155,13 @@ async fn build_fork(
 }
 
 /// Builds the newest readable state, or the last one that has the room `only`. Returns it with the time of its last write.
-async fn build_later(
+/// A warning about a gap ends with `consequence`.
+pub(super) async fn build_later(
     repository: &Repository,
     built: &Built,
     only: Option<RoomId>,
     dir: &Path,
-    output: &Output,
+    (output, consequence): (&Output, &str),
 ) -> Result<Option<(RocksState, u64)>, Failure> {
     let (timeline, until) = (repository.timeline().await?, only.map_or(Until::Readable, Until::Purge));
     let (work_dir, state_dir) = (dir.join("base"), dir.join("state"));
@@ -184,7 +184,7 @@ async fn build_later(
         let last = state.applied().map_err(Failure::local)?.last.map(|id| id.index);
         if !reached.is_at_goal && (last < timeline.newest().map(|it| it.last_index) || timeline.ends_with_gap()) {
             let time = format_ms(reached.written_ms);
-            let why = format!("the log has a gap or damage after {time}, so later deletions are not repeated");
+            let why = format!("the log has a gap or damage after {time}, so {consequence}");
             output.warn(UNKNOWN, &why);
         }
         return Ok(Some((state, reached.written_ms)));

@@ -1,12 +1,14 @@
 //! What `quorate init` takes over from restored or recovered data, before a node has started with it.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use quorate_state_machine::backups::{self, Schedule};
-use quorate_state_machine::{Fatal, GetData, View};
+use quorate_state_machine::engine::query;
+use quorate_state_machine::{Fatal, GetData, SpaceId, View, settings};
 use quorate_storage::node_dir::OfflineDir;
 use quorate_storage::state::inspect_state;
 use serde::{Deserialize, Serialize};
@@ -30,8 +32,12 @@ pub struct Site {
 
 #[derive(Default)]
 pub struct Inherited {
+    /// The cluster version.
+    pub version: u32,
     pub schedule: Option<Schedule>,
     pub site: Option<Site>,
+    /// The cluster's settings, by the names of their flags.
+    pub settings: BTreeMap<String, String>,
 }
 
 impl Inherited {
@@ -45,8 +51,10 @@ impl Inherited {
         let key = SITE_KEY.to_owned();
         let site = query_as_root(view, GetData { key })?;
         Ok(Self {
+            version: query::progress(view, SpaceId::MAIN)?.version,
             schedule: backups::current(view)?.schedule,
             site: site.and_then(|data| serde_json::from_str(&data.value).ok()),
+            settings: settings::current(view)?.values.0,
         })
     }
 

@@ -10,6 +10,7 @@ pub mod data_dir;
 mod deletions;
 mod former_mail;
 pub mod inherited;
+mod issuers;
 pub(crate) mod pending;
 pub mod room;
 pub mod source;

@@ -1,12 +1,12 @@
 //! Builds the state that a restore reads: one backup of `backup create`, or a moment of the scheduled ones.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use jiff::Timestamp;
 use quorate_cli::terminal::exit::Failure;
-use quorate_cli::terminal::output::Output;
+use quorate_cli::terminal::output::{Output, escape_text};
 use quorate_cli::terminal::progress::Progress;
 use quorate_state_machine::chat::contents::Content;
 use quorate_storage::state::{RocksState, StateStore};
@@ -53,7 +53,7 @@ pub struct Built {
     pub(super) base: Option<Base>,
 }
 
-/// What a restore has done about erased users and later deletions.
+/// What a restore has done about erased users, later deletions and issuers.
 #[derive(Debug, Default, Serialize)]
 pub struct Erased {
     /// The ids of the users whom the restore has erased.
@@ -66,10 +66,23 @@ pub struct Erased {
     erasures_listed_until: Option<String>,
     #[serde(flatten)]
     pub(super) deletions: Option<Repeated>,
+    /// The URLs of the stored issuers, by name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) issuers: BTreeMap<String, String>,
 }
 
 impl Erased {
     pub fn describe(&self) -> String {
+        let line = |(name, url): (&String, &String)| {
+            format!(
+                "\nPeople can sign in through {}.",
+                escape_text(&format!("{name}, {url}"))
+            )
+        };
+        self.describe_erasures() + &self.issuers.iter().map(line).collect::<String>()
+    }
+
+    fn describe_erasures(&self) -> String {
         let Some((ids, until)) = self.erased_again.as_ref().zip(self.erasures_listed_until.as_ref()) else {
             return "The place has no list of erased users. Erase again whoever was erased since.".to_owned();
         };
@@ -103,6 +116,11 @@ impl Source {
             Kind::Single(folder) => &folder.manifest.cluster_id,
             Kind::Scheduled(repository, ..) => &repository.identity.cluster_id,
         }
+    }
+
+    /// Returns whether the end of the scheduled backups is restored. A recovery is as new as that, or newer.
+    pub(super) fn is_newest(&self) -> bool {
+        matches!(self.kind, Kind::Scheduled(_, _, Until::Latest | Until::Readable))
     }
 
     /// Returns the index of the last entry of the scheduled backups.
@@ -184,7 +202,7 @@ impl Source {
                 erased_again: Some(listed.erase_from(&state, base_ms, begins_us / 1000)?),
                 erasures_missing: Some(listed.missing).filter(|missing| *missing > 0),
                 erasures_listed_until: Some(format_ms(listed.listed_ms)),
-                deletions: None,
+                ..Erased::default()
             })
         })
         .await

@@ -26,7 +26,7 @@ impl From<ChoiceArgs> for Choice {
     }
 }
 
-fn parse_until(text: &str) -> Result<Until, String> {
+pub(in crate::cli) fn parse_until(text: &str) -> Result<Until, String> {
     let text = text.trim();
     let position = text.parse::<Position>().ok();
     let revision = text.parse().ok().or(position.map(|position| position.revision.0));

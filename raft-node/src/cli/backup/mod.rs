@@ -25,7 +25,9 @@ use raft_node::backup::single::folder;
 use raft_node::lifecycle::bootstrap_from_state::begin_new_epoch;
 
 use self::choice::ChoiceArgs;
+pub(super) use self::choice::parse_until;
 pub(super) use self::restore::next_steps;
+pub(super) use self::schedule::set_schedule;
 use super::setup::local;
 
 const EXAMPLES: &str = "\
@@ -54,19 +56,17 @@ const CREATE_HELP: &str = "\
 unavailable, the command therefore gives up only after --timeout plus 60 s.";
 
 const RESTORE_HELP: &str = "\
-A restored backup starts a new cluster, which may have any number of nodes:
+A restored backup starts a new cluster, which may have any number of nodes. `quorate init --restore
+PLACE` does that in one command, and with --trial it runs a copy beside the real cluster.
+
+If you start the nodes with settings of your own:
   1. Stop all nodes, and move their data directories away.
   2. On one machine, run: quorate backup restore PLACE --key-file FILE --data-dir DIR
      Leave out --key-file if the backup is not encrypted.
-     If the cluster was made with `quorate init`, DIR is /var/lib/quorate.
-  3. Start the new cluster. If the old one was made with `quorate init`:
-     - On the machine with the restored data, move /etc/quorate/quorate.toml away. Run `quorate init`
-       with the same flags as before. Copy your other settings from the old file, and restart the node.
-     - On each other machine, move /etc/quorate and /var/lib/quorate-keys away.
-       Then run `quorate join TOKEN` there, with a token that `init` has printed.
-     Otherwise start all nodes with the same --initial-cluster. The other nodes must have empty data
+  3. Start all nodes with the same --initial-cluster. The other nodes must have empty data
      directories, and copy the data from the restored node. If the cluster does not start, the restored
      node logs which nodes are unreachable or not empty.
+  4. Run `quorate doctor`, which lists what is still off.
 After a restore, users must sign in again, programs need new keys (`quorate key`), and all locks are
 free. Clients cannot resume their streams from before the restore, and must reload their rooms. If
 PLACE has scheduled backups, users who were erased after the restored time are erased again. The

@@ -79,7 +79,8 @@ impl Restore {
 pub(in crate::cli) fn next_steps(dir: &str) -> String {
     format!(
         "Now start the new cluster. The other nodes begin with empty data directories, and get the data from this one.\n\
-         - If the cluster was made with `quorate init`, follow step 3 of `quorate backup restore --help`.\n\
+         - If the cluster was made with `quorate init`, move its quorate.toml away, and run `quorate init` here \
+         with the same flags as before.\n\
          - Otherwise start this node with --data-dir {dir}, and then the others.\n  \
          Name only machines that you have now in --initial-cluster, and add more later."
     )

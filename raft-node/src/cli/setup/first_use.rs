@@ -73,9 +73,7 @@ async fn await_certificate(node: &LocalNode, output: &Output) -> Option<String> 
         status.report(&format!("getting a certificate for {domain} from {}", acme.directory));
         let late = (began.elapsed() > CERTIFICATE_TIMEOUT).then(|| "the order has not ended yet".to_owned());
         if let Some(problem) = std::fs::read_to_string(keys.dir.join(HTTPS_PROBLEM)).ok().or(late) {
-            return Some(format!(
-                "{problem}. The cluster tries again by itself, and at once when a machine joins"
-            ));
+            return Some(format!("{problem}. The cluster tries again by itself"));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
@@ -140,6 +138,6 @@ impl NextSteps {
         }
         text.extend(self.join_tokens.iter().map(|token| format!("\n  quorate join {token}")));
         text += METRICS_HINT;
-        text + "\n\nFor backups, copy the file backup-key from beside the settings to a safe place, and run `quorate backup schedule`."
+        text
     }
 }

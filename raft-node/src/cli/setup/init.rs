@@ -1,27 +1,39 @@
 //! `quorate init`: sets up the first node of a cluster.
 
 use std::fs;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
+use clap::ArgGroup;
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
+use quorate_client::Client;
+use quorate_state_machine::settings::SETTINGS;
 use quorate_storage::node_dir::{NodeDir, OfflineDir};
+use raft_node::backup::restore::data_dir::Restored;
+use raft_node::backup::restore::inherited::Inherited;
 use raft_node::keys::authority::{self, Authority};
 use raft_node::keys::dir::{CA_CERTIFICATE, CA_KEY, JOINED, MEMBERS, check_data_is_there};
-use reqwest::Url;
+use serde::Serialize;
 use serde_json::json;
+use toml::Table;
 
+use super::backup_key::{self, BackupKey};
+use super::domain::{self, Domain, DomainArgs};
 use super::first_settings::FirstSettings;
-use super::layout::{Drafts, Layout};
+use super::first_use::{self, NextSteps};
+use super::layout::{Drafts, Layout, new_secret};
 use super::local::LocalNode;
 use super::network::{Ports, own_address};
+use super::restore::{self, Remaining, RestoreArgs};
 use super::service::{self, Temporary};
-use super::{Machine, POLL_INTERVAL, first_use};
+use super::{Machine, POLL_INTERVAL, trial};
 use crate::cli::interrupt::or_interrupted;
 use crate::cli::serve::settings::read_file;
 
 const RECORD_TIMEOUT: Duration = Duration::from_secs(5);
-const LETS_ENCRYPT: &str = "https://acme-v02.api.letsencrypt.org/directory";
+const BACKUPS_HINT: &str = "For backups, copy the file backup-key from beside the settings to a safe place, and run \
+    `quorate backup schedule`.";
 
 const HELP: &str = "\
 The command turns on authentication, TLS and limits for users. It writes a key for backups and a
@@ -29,53 +41,52 @@ commented configuration file. If Quorate was installed as a package, the systemd
 The command prints a link for creating the first admin account, and the commands for two more
 machines. If you run init again, it overwrites nothing and prints the remaining steps.
 
+With --restore, the new cluster begins with the data of a backup. Stop the old cluster first, unless
+this is a --trial. The command lists what is still off afterwards, such as hooks and e-mail. If it is
+interrupted, repeat it.
+
 Examples:
   quorate init --domain chat.example.com                    # HTTPS from Let's Encrypt, on port 443
   quorate init --domain chat.example.com --behind-proxy 10.0.0.9
-  quorate init --dir trial --address 127.0.0.1              # a trial, without root";
+  quorate init --dir trial --address 127.0.0.1              # a first look, without root
+  quorate init --restore s3://backups/chat --key-file KEY   # after all machines are lost
+  quorate init --restore s3://backups/chat --trial --until 2026-01-31T13:04Z";
 
 #[derive(Debug, clap::Args)]
-#[command(after_help = HELP)]
+#[command(after_help = HELP, group(ArgGroup::new("named").args(["domain", "restore"]).multiple(true)))]
 pub(crate) struct Init {
-    /// Domain name at which people open the chat. It must point to this machine. The cluster gets its certificate from
-    /// an ACME server (by default Let's Encrypt), and accepts that server's terms of service. With --behind-proxy, the
-    /// name points to the proxy instead, and no ACME server is used. Without --domain, browsers show a certificate
-    /// warning
-    #[arg(long, value_name = "NAME", value_parser = parse_domain)]
-    domain: Option<String>,
-    /// The ACME server, or `off` if you bring your own certificate
-    #[arg(long, value_name = "URL", requires = "domain", default_value = LETS_ENCRYPT)]
-    acme_directory: String,
-    /// IP addresses of a reverse proxy that serves the domain and holds the domain's certificate. The node then listens
-    /// on port 7101 by default
-    #[arg(
-        long,
-        value_name = "IP,…",
-        value_delimiter = ',',
-        requires = "domain",
-        conflicts_with = "acme_directory"
-    )]
-    behind_proxy: Vec<String>,
-    /// Do not check that the domain points to this machine. Behind some routers, the check fails although the domain is
-    /// right
-    #[arg(long, requires = "domain")]
-    skip_dns_check: bool,
+    #[command(flatten)]
+    domain: DomainArgs,
     /// Add automatic certificates and join tokens to a cluster that was set up by hand. Run this on one voting node; it
     /// only creates the directory for `serve --keys-dir`. Each other node then fetches its keys with `quorate join` and
     /// a token from `quorate node token create --adopt`
-    #[arg(long, conflicts_with_all = ["domain", "address", "client_port", "peer_port", "set"])]
+    #[arg(long, conflicts_with_all = ["domain", "address", "client_port", "peer_port", "set", "restore", "key_file"])]
     adopt: bool,
     /// Directory with the cluster's existing ca.crt and ca.key. Give it with --adopt if the nodes already use TLS
     /// between them
     #[arg(long, value_name = "DIR", requires = "adopt")]
     authority: Option<std::path::PathBuf>,
     #[command(flatten)]
+    restore: RestoreArgs,
+    #[command(flatten)]
     machine: Machine,
+}
+
+/// What the command prints as JSON.
+#[derive(Serialize)]
+struct Printed<'a> {
+    #[serde(flatten)]
+    steps: &'a NextSteps,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    restored: Option<&'a Restored>,
+    #[serde(flatten)]
+    remaining: Option<&'a Remaining>,
 }
 
 impl Init {
     pub(crate) async fn run(self, output: &Output) -> Result<(), Failure> {
-        let layout = Layout::of(self.machine.dir.as_deref())?;
+        let trial_dir = self.restore.trial.then_some(Path::new(trial::DIR));
+        let layout = Layout::of(self.machine.dir.as_deref().or(trial_dir))?;
         if self.adopt {
             let file = read_file(&layout.config).ok();
             let settings = file.and_then(|(_, text)| text.parse::<toml::Table>().ok());
@@ -89,9 +100,31 @@ impl Init {
             return output.value(&json!({ "keys_dir": layout.keys }), || layout.adoption_steps());
         }
         let is_repeated = layout.config.exists();
+        let key = self.restore.given_key(self.machine.file("backup_key_file"))?;
+        let credentials_file = self.machine.file("bucket_credentials_file");
+        let restored = Box::pin(self.restore.fill(&layout, key.as_ref(), credentials_file, output)).await?;
+        let set_up = self.set_up(&layout, is_repeated, key.as_ref(), restored.as_ref(), output);
+        Box::pin(set_up).await.map_err(|failure| match &restored {
+            Some(restored) if !matches!(failure, Failure::Exit(_)) => {
+                output.warn("restored", &restored.describe().replace('\n', ". "));
+                failure.with_hint("the data is restored: repeat the command to go on".to_owned())
+            }
+            _ => failure,
+        })
+    }
+
+    /// Writes the files unless they exist, starts the node, and prints the next steps.
+    async fn set_up(
+        &self,
+        layout: &Layout,
+        is_repeated: bool,
+        key: Option<&BackupKey>,
+        restored: Option<&Restored>,
+        output: &Output,
+    ) -> Result<(), Failure> {
         if !is_repeated {
             check_data_is_there(&layout.keys, &layout.data).map_err(Failure::Local)?;
-            self.install(&layout).await?;
+            self.install(layout, key, output).await?;
         }
         let node = LocalNode::read(&layout.config)?.ok_or_else(|| layout.occupied())?;
         if is_repeated {
@@ -106,49 +139,98 @@ impl Init {
             layout.warn_of_repeat(output);
         }
         let (client, mut temporary) = (node.client()?, None);
-        if service::is_installed(&layout) {
+        if service::is_installed(layout) {
             service::start().map_err(Failure::Local)?;
         } else if OfflineDir::hold(&node.config.data_dir).is_ok() {
-            temporary = Some(Temporary::start(&layout).map_err(Failure::Local)?);
+            temporary = Some(Temporary::start(layout).map_err(Failure::Local)?);
         }
-        let prepare = async {
-            let ready = service::await_ready(&client, temporary.as_mut(), output).await;
-            ready.map_err(Failure::Local)?;
-            // A temporary node may end before it has recorded that it is a member.
-            let (members, began) = (node.keys.dir.join(MEMBERS), Instant::now());
-            while !members.exists() && began.elapsed() < RECORD_TIMEOUT {
-                tokio::time::sleep(POLL_INTERVAL).await;
-            }
-            first_use::prepare(&node, &client, output).await
-        };
-        // A signal must also end the temporary node.
-        let steps = or_interrupted(Box::pin(prepare)).await?;
-        let start = match temporary.take() {
-            Some(_) => service::how_to_start(&layout),
+        let start = match temporary {
+            Some(_) => service::how_to_start(layout),
             None => format!("The node runs. Its settings are in {}.", layout.config.display()),
         };
-        output.value(&steps, || format!("{start}\n{}", steps.describe()))
+        let restored_text = restored.map_or(String::new(), |it| it.describe() + "\n\n");
+        let finish = async {
+            await_member(&node, &client, temporary.as_mut(), output).await?;
+            if NodeDir::is_trial_in(&node.config.data_dir) {
+                let attended = temporary.as_mut().filter(|_| self.machine.dir.is_none());
+                let text = trial::describe(layout, &node.url, attended.is_some());
+                let printed = json!({ "url": node.url, "config": layout.config, "restored": restored });
+                let Some(running) = attended else {
+                    drop(temporary.take());
+                    return output.value(&printed, || restored_text + &text);
+                };
+                output.value(&printed, || restored_text + &text)?;
+                return Err(Failure::Local(running.await_end().await));
+            }
+            let steps = &first_use::prepare(&node, &client, output).await?;
+            domain::record(&node, &client).await?;
+            let remaining = match self.restore.source() {
+                Some(_) => Some(self.restore.finish(&client, node.config.id, output).await?),
+                None => None,
+            };
+            drop(temporary.take());
+            let remaining = remaining.as_ref();
+            let mut text = format!("{restored_text}{start}\n{}", steps.describe());
+            if let Some((remaining, from)) = remaining.zip(self.restore.source()) {
+                text += &format!("\n\n{}", remaining.describe(from));
+            }
+            if !remaining.is_some_and(Remaining::has_backups) {
+                text += &format!("\n\n{BACKUPS_HINT}");
+            }
+            let printed = Printed {
+                steps,
+                restored,
+                remaining,
+            };
+            output.value(&printed, || text)
+        };
+        // A signal must also end the temporary node.
+        or_interrupted(Box::pin(finish)).await
+    }
+
+    /// Opens the ports, and checks that the domain leads to them. Returns them with the settings of the domain.
+    async fn addresses(&self, domain: Option<Domain>, output: &Output) -> Result<(Ports, Table), Failure> {
+        let machine = &self.machine;
+        let default_port = domain.as_ref().and_then(Domain::served_port);
+        let served = domain.as_ref().filter(|_| default_port.is_some());
+        let host = match &machine.address {
+            Some(host) => host.clone(),
+            None => own_address(served.map(|domain| &*domain.name)).await?,
+        };
+        let client_port = machine.client_port.map_or(default_port.unwrap_or(7101), u16::from);
+        let ports = Ports::open(host, client_port, machine.peer_port.map_or(7201, u16::from), true).await?;
+        if let Some(domain) = served.filter(|_| !self.domain.skip_dns_check)
+            && let Err(why) = ports.check_domain(&domain.name).await
+        {
+            if !domain.is_inherited {
+                let advice = "correct the name, its DNS record or the firewall, or give --skip-dns-check";
+                return Err(Failure::conflict(format!("{why}: {advice}")));
+            }
+            output.warn(
+                "domain",
+                &format!("{why}: give the name the addresses of the new machines"),
+            );
+        }
+        Ok((ports, domain.map_or_else(Table::new, |it| it.settings(client_port))))
     }
 
     /// Checks everything, and then writes the files.
-    async fn install(&self, layout: &Layout) -> Result<(), Failure> {
-        if layout.has_data() && !NodeDir::has_seed_in(&layout.data) {
+    async fn install(&self, layout: &Layout, key: Option<&BackupKey>, output: &Output) -> Result<(), Failure> {
+        let is_seed = NodeDir::has_seed_in(&layout.data);
+        if layout.has_data() && !is_seed {
             return Err(layout.occupied());
         }
-        let machine = &self.machine;
-        let served_domain = self.domain.as_deref().filter(|_| self.behind_proxy.is_empty());
-        let host = match &machine.address {
-            Some(host) => host.clone(),
-            None => own_address(served_domain).await?,
-        };
-        let default_port = if served_domain.is_some() { 443 } else { 7101 };
-        let client_port = machine.client_port.map_or(default_port, u16::from);
-        let ports = Ports::open(host, client_port, machine.peer_port.map_or(7201, u16::from), true).await?;
-        if let Some(domain) = served_domain.filter(|_| !self.skip_dns_check) {
-            let advice = "correct the name, its DNS record or the firewall, or give --skip-dns-check";
-            let checked = ports.check_domain(domain).await;
-            checked.map_err(|why| Failure::conflict(format!("{why}: {advice}")))?;
+        if NodeDir::has_unfinished_seed_in(&layout.data) {
+            let why = format!("a restore into {} was interrupted: repeat it", layout.data.display());
+            return Err(Failure::conflict(why));
         }
+        let former = is_seed.then(|| Inherited::read(&layout.data)).transpose();
+        let (former, is_trial) = (former.map_err(Failure::Local)?, NodeDir::is_trial_in(&layout.data));
+        let restored = former.as_ref().filter(|_| self.restore.source().is_some());
+        let (ports, of_domain) = match is_trial {
+            true => trial::settings(&self.machine).await?,
+            false => self.addresses(self.domain.choose(restored)?, output).await?,
+        };
 
         let mut settings = toml::toml! {
             id = 1
@@ -157,38 +239,44 @@ impl Init {
             user_rate_limit = 50
             user_rate_burst = 500
         };
+        settings.extend(of_domain);
         settings.extend(ports.settings());
-        let mut set = |key: &str, value: toml::Value| settings.insert(key.to_owned(), value);
+        let mut set = |key: &str, value: String| settings.insert(key.to_owned(), value.into());
         let member = format!("1={}={}", ports.addresses.peer_addr, ports.addresses.client_url);
-        set("initial_cluster", member.into());
-        if let Some(domain) = &self.domain {
-            let url = match served_domain {
-                Some(_) if client_port != 443 => format!("https://{domain}:{client_port}"),
-                _ => format!("https://{domain}"),
-            };
-            set("public_url", url.into());
-            set("push_contact", format!("https://{domain}").into());
+        set("initial_cluster", member);
+        let (mut drafts, root_token) = (Drafts::default(), fs::read(layout.config.with_file_name("root-token")));
+        set(
+            "root_token_file",
+            drafts.add(root_token.unwrap_or_else(|_| new_secret()))?,
+        );
+        // A trial gets nothing with which it could open or reach the real backups.
+        if !is_trial {
+            let key = backup_key::choose(layout, key, former.as_ref(), output)?;
+            set("backup_key_file", drafts.add(key)?);
+            if let Some(credentials) = self.restore.bucket_credentials(output)? {
+                set("bucket_credentials_file", drafts.add(credentials)?);
+            }
         }
-        if !self.behind_proxy.is_empty() {
-            set("trusted_proxy", self.behind_proxy.clone().into());
-        } else if served_domain.is_some() && self.acme_directory != "off" {
-            set("acme_directory", self.acme_directory.clone().into());
-        }
-        let mut drafts = Drafts::default();
-        for (key, name) in [("root_token_file", "root-token"), ("backup_key_file", "backup-key")] {
-            let existing = fs::read(layout.config.with_file_name(name));
-            let secret = existing.unwrap_or_else(|_| (hex::encode(rand::random::<[u8; 32]>()) + "\n").into());
-            set(key, drafts.add(secret)?.into());
-        }
-        layout.complete(&mut settings, &machine.set)?;
-        let first = FirstSettings::take_from(&mut settings)?;
+        layout.complete(&mut settings, &self.machine.set)?;
+        let first = match &former {
+            Some(former) if is_trial || former.version < SETTINGS => FirstSettings::default(),
+            _ => FirstSettings::take_from(&mut settings)?,
+        };
+        // A restored cluster keeps its stored settings, so the operator's choice can only win in the file.
+        let is_stored = |key: &str| {
+            former
+                .as_ref()
+                .is_some_and(|it| it.settings.contains_key(&key.replace('_', "-")))
+        };
+        settings.extend(self.machine.set.iter().filter(|(key, _)| is_stored(key)).cloned());
 
         let write = || {
             let _lock = layout.lock()?;
             anyhow::ensure!(!layout.config.exists(), "another command has just set up a node here");
             // After a restore or a recovery, a new authority keeps the former cluster's nodes and tokens out.
-            let stale = [CA_KEY, MEMBERS, JOINED].map(|name| layout.keys.join(name));
-            for file in stale.iter().filter(|file| file.exists()) {
+            let earlier_restore = self.restore.source().is_none().then_some(restore::REQUEST);
+            let stale = [CA_KEY, MEMBERS, JOINED].into_iter().chain(earlier_restore);
+            for file in stale.map(|name| layout.keys.join(name)).filter(|file| file.exists()) {
                 fs::remove_file(file)?;
             }
             self.create_authority(layout)?;
@@ -221,36 +309,18 @@ impl Init {
     }
 }
 
-/// Also takes a pasted URL, capitals, a final dot and international letters.
-fn parse_domain(text: &str) -> Result<String, String> {
-    let bare = text.split_once("://").map_or(text, |(_, rest)| rest).trim();
-    let url = Url::parse(&format!("https://{bare}")).ok();
-    let url = url.filter(|url| url.port().is_none() && url.path() == "/" && url.username().is_empty());
-    let domain = url.as_ref().and_then(Url::domain);
-    let domain = domain.and_then(|it| crate::cli::cert::host(it.trim_end_matches('.')).ok());
-    domain.ok_or_else(|| "expected one name without a port or a path, such as chat.example.com".to_owned())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_domain_is_read_as_people_type_it() {
-        for text in ["Chat.Example.com", "https://chat.example.com/", " chat.example.com. "] {
-            assert_eq!(parse_domain(text).as_deref(), Ok("chat.example.com"), "{text}");
-        }
-        assert_eq!(parse_domain("bücher.example").as_deref(), Ok("xn--bcher-kva.example"));
-        for text in [
-            "",
-            "10.0.0.1",
-            "*.example.com",
-            "a.example:8443",
-            "a.example/chat",
-            "a.example,b.example",
-            "me@a.example",
-        ] {
-            assert!(parse_domain(text).is_err(), "{text}");
-        }
+/// Waits until the node is ready, and has recorded that it is a member. A temporary node might end before that.
+async fn await_member(
+    node: &LocalNode,
+    client: &Client,
+    temporary: Option<&mut Temporary<'_>>,
+    output: &Output,
+) -> Result<(), Failure> {
+    let ready = service::await_ready(client, temporary, output).await;
+    ready.map_err(Failure::Local)?;
+    let (members, began) = (node.keys.dir.join(MEMBERS), Instant::now());
+    while !members.exists() && began.elapsed() < RECORD_TIMEOUT {
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
+    Ok(())
 }

@@ -155,6 +155,11 @@ impl Layout {
     }
 }
 
+/// Returns the content of a file with a new token or key.
+pub(super) fn new_secret() -> Vec<u8> {
+    (hex::encode(rand::random::<[u8; 32]>()) + "\n").into()
+}
+
 fn create_parent(file: &Path) -> io::Result<()> {
     match file.parent().filter(|dir| !dir.exists()) {
         // The service must get into it, whatever root's umask is.

@@ -27,6 +27,9 @@ impl LocalNode {
         let invalid = |error: InvalidConfig| Failure::Usage(format!("{}: {error}", file.display()));
         let options = settings.run_options().map_err(invalid)?;
         let Some(keys) = options.keys else { return Ok(None) };
+        if let Some(file) = settings.bucket_credentials_file() {
+            raft_node::s3::use_credentials_file(file);
+        }
         let config = settings.into_config().map_err(invalid)?;
         let public_url = options.service.public_url;
         let url = public_url.unwrap_or_else(|| config.advertise_client_url.clone());
@@ -62,7 +65,7 @@ pub(crate) fn backup_key_file() -> Option<PathBuf> {
     settings.run_options().ok()?.backup_key_file
 }
 
-fn config_file() -> PathBuf {
+pub(super) fn config_file() -> PathBuf {
     std::env::var_os("QUORATE_CONFIG").map_or_else(|| SYSTEM_CONFIG.into(), PathBuf::from)
 }
 

@@ -3,6 +3,8 @@
 //! | file | purpose |
 //! |---|---|
 //! | `init`, `join` | the two commands |
+//! | `restore`, `trial` | what `--restore` and `--trial` add to `init` |
+//! | `domain`, `backup_key` | the domain and the key of backups, which a restore keeps |
 //! | `first_use` | what `init` does once the node runs: the first admin, the tokens and the public certificate |
 //! | `first_settings` | the settings that `init` stores in the cluster |
 //! | `network` | the node's addresses, and the checks of ports and of the domain |
@@ -10,6 +12,8 @@
 //! | `service` | starts the node |
 //! | `local` | lets all commands find the node on this machine |
 
+mod backup_key;
+mod domain;
 mod first_settings;
 mod first_use;
 pub(super) mod init;
@@ -17,10 +21,12 @@ pub(super) mod join;
 mod layout;
 pub(super) mod local;
 mod network;
+mod restore;
 mod service;
+mod trial;
 
 use std::num::NonZeroU16;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::serve::settings::table::parse_assignment;
@@ -48,4 +54,12 @@ struct Machine {
     /// it. Otherwise, and with join, it goes into the configuration file. May be repeated
     #[arg(long, value_name = "KEY=VALUE", value_parser = parse_assignment)]
     set: Vec<(String, toml::Value)>,
+}
+
+impl Machine {
+    /// Returns the file that `--set` names for this setting.
+    fn file(&self, setting: &str) -> Option<&Path> {
+        let (_, path) = self.set.iter().rfind(|(key, _)| key == setting)?;
+        path.as_str().map(Path::new)
+    }
 }

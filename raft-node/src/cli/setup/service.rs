@@ -89,6 +89,16 @@ impl<'a> Temporary<'a> {
         Ok(Self { layout, child, log })
     }
 
+    /// Waits until the node has ended, and returns why.
+    pub(super) async fn await_end(&mut self) -> anyhow::Error {
+        loop {
+            if let Err(ended) = self.check_running() {
+                return ended;
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
     fn check_running(&mut self) -> anyhow::Result<()> {
         if self.child.try_wait()?.is_some() {
             let mut log = String::new();

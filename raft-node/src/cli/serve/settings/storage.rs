@@ -46,6 +46,23 @@ pub(crate) struct StorageSettings {
     /// nodes [example: /etc/quorate/backup-key]
     #[arg(long, env = "QUORATE_BACKUP_KEY_FILE", value_name = "FILE")]
     pub(crate) backup_key_file: Option<PathBuf>,
+    /// File with the `AWS_*` variables for the buckets of backups and files, as lines of NAME=VALUE. It is not used if
+    /// the environment has `AWS_ACCESS_KEY_ID` [example: /etc/quorate/bucket-credentials]
+    #[arg(long, env = "QUORATE_BUCKET_CREDENTIALS_FILE", value_name = "FILE")]
+    pub(crate) bucket_credentials_file: Option<PathBuf>,
+    /// If all nodes of `--initial-cluster` are empty, begin with the backups in this directory or bucket, which
+    /// `--backup-key-file` opens. This is for containers. It does nothing once any node has data
+    /// [example: `s3://backups/chat`]
+    #[arg(long, env = "QUORATE_RESTORE_FROM", value_name = "PLACE")]
+    pub(crate) restore_from: Option<String>,
+    /// The moment that `--restore-from` restores: a time with its zone, or a revision [default: the newest]
+    /// [example: 2026-01-31T14:04:00+01:00]
+    #[arg(long, env = "QUORATE_RESTORE_UNTIL", value_name = "TIME")]
+    pub(crate) restore_until: Option<String>,
+    /// The id of the cluster that `--restore-from` restores, if the place has backups of several
+    /// [example: 3f2a9c1e5b7d4086a1c3e5f709b2d4f6]
+    #[arg(long, env = "QUORATE_RESTORE_CLUSTER", value_name = "ID")]
+    pub(crate) restore_cluster: Option<String>,
     /// How often the leader verifies that all nodes have the same data; 0 means never
     /// [default: 600, which is 10 minutes]
     #[arg(long, env = "QUORATE_VERIFY_INTERVAL_S", value_name = "SECONDS")]

@@ -7,7 +7,7 @@ use super::{Overrides, definition, nearest};
 
 const COMMENT_WIDTH: usize = 100;
 /// The settings that describe one machine. A joining node gets all others.
-const OF_ONE_NODE: [&str; 17] = [
+const OF_ONE_NODE: [&str; 20] = [
     "id",
     "data_dir",
     "keys_dir",
@@ -17,6 +17,9 @@ const OF_ONE_NODE: [&str; 17] = [
     "initial_cluster",
     "join",
     "replica",
+    "restore_from",
+    "restore_until",
+    "restore_cluster",
     "advertise_client_url",
     "advertise_peer_addr",
     "worker_threads",

@@ -1,0 +1,239 @@
+//! `quorate init --restore`, trials, and `serve --restore-from`.
+
+use std::io::ErrorKind;
+use std::net::TcpListener;
+
+use quorate_torture::wait::eventually;
+use serde_json::Value;
+
+use super::machine::{Machine, machines};
+use crate::WAIT_LIMIT;
+
+/// Sets up a cluster with a room, a hook, an SMTP server and backups. Returns the flags that restore it.
+async fn real_cluster(real: &Machine) -> String {
+    let proxied = "--domain chat.example.test --behind-proxy 127.0.0.9 --set outgoing_allow=127.0.0.0/8";
+    real.init(proxied).await;
+    let (backups, key) = (real.path("../place"), real.path("../key"));
+    std::fs::copy(real.path("backup-key"), &key).unwrap();
+    // Nothing listens on this port of the machine.
+    let ip = real.ip;
+    for line in [
+        "room create tea",
+        "send tea hello",
+        &format!("hook put audit --url http://{ip}:7300/"),
+        &format!("mail set {ip} --port 7300 --security none --sender chat@example.test --base-url https://a.test"),
+        &format!("backup schedule {}", backups.display()),
+    ] {
+        real.run(line).await;
+    }
+    format!("--restore {} --key-file {}", backups.display(), key.display())
+}
+
+async fn refuses(machine: &Machine, line: &str, cause: &str) {
+    let ended = machine.try_run(line).await;
+    assert!(
+        ended.code > Some(0) && ended.stderr.contains(cause),
+        "{line}: {ended:?}"
+    );
+}
+
+fn kinds(findings: &Value) -> Vec<String> {
+    let all = findings.as_array().into_iter().flatten();
+    let kinds = all.filter_map(|it| it["kind"].as_str()?.strip_prefix("restore_"));
+    let mut kinds: Vec<_> = kinds.map(str::to_owned).collect();
+    kinds.sort();
+    kinds
+}
+
+async fn wait_still_off(machine: &Machine, expected: &[&str]) {
+    let look = async || {
+        let said = machine.try_run("doctor --output json").await.stdout;
+        let found = kinds(&serde_json::from_str::<Value>(&said)?["findings"]);
+        anyhow::ensure!(found == expected, "{said}");
+        Ok(())
+    };
+    eventually("doctor's list", WAIT_LIMIT, look).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_trial_reaches_nobody_and_never_becomes_a_cluster() {
+    let [real, trial] = machines();
+    let restore = real_cluster(&real).await;
+    let outside = TcpListener::bind((trial.ip, 0)).unwrap();
+    outside.set_nonblocking(true).unwrap();
+    let outside_url = format!("http://{}", outside.local_addr().unwrap());
+    let free_port = || TcpListener::bind("127.0.0.1:0").unwrap();
+    let [client, peer] = [free_port(), free_port()].map(|socket| socket.local_addr().unwrap().port());
+    let ports = format!("--client-port {client} --peer-port {peer} --set outgoing_allow=127.0.0.0/8");
+    trial.run(&format!("init {restore} --trial --dir node {ports}")).await;
+    assert!(!trial.path("backup-key").exists());
+
+    // The code that fetches an issuer's keys knows nothing of trials, so only the kernel stops it.
+    let settings = trial.read("quorate.toml");
+    let secret = trial.path("root-token");
+    let issuer = format!(
+        "[[issuer]]\nissuer = '{outside_url}'\nclient_id = 'a'\nclient_secret_file = {secret:?}\nname = 'corp'"
+    );
+    std::fs::write(trial.path("quorate.toml"), format!("{settings}\n{issuer}")).unwrap();
+    trial.node.start().unwrap();
+    trial.wait_roles("1 voter").await;
+    assert!(trial.run("history tea").await.contains("hello"));
+    let browser = reqwest::Client::builder()
+        .no_proxy()
+        .tls_certs_only([])
+        .build()
+        .unwrap();
+    let get = async |path: &str| {
+        browser
+            .get(format!("http://127.0.0.1:{client}{path}"))
+            .send()
+            .await
+            .unwrap()
+    };
+    assert!(
+        get("/")
+            .await
+            .text()
+            .await
+            .unwrap()
+            .contains(r#"name="quorate-trial" content="true""#)
+    );
+    get("/v1/sign-in/corp").await;
+    let is_refused = async || {
+        let log = trial.node.log_tail(4000);
+        log.contains("Operation not permitted").then_some(()).ok_or(log)
+    };
+    eventually("the kernel refuses", WAIT_LIMIT, is_refused).await.unwrap();
+
+    let mail = format!(
+        "mail set {} --port {} --security none",
+        trial.ip,
+        outside.local_addr().unwrap().port()
+    );
+    trial
+        .run(&format!("{mail} --sender a@example.test --base-url https://a.test"))
+        .await;
+    for line in [
+        "mail test b@example.test",
+        &format!("backup schedule {}", real.path("../place").display()),
+        "backup create copies",
+        &format!("node add 2 --client-url {outside_url} --peer-addr {}:7200", trial.ip),
+    ] {
+        refuses(&trial, line, "this is a trial").await;
+    }
+    assert_eq!(outside.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+
+    trial.kill().await;
+    refuses(
+        &trial,
+        "recover node/data --into new --accept-data-loss",
+        "holds a trial",
+    )
+    .await;
+    refuses(
+        &trial,
+        &format!("serve --client-addr 0.0.0.0:{client}"),
+        "holds a trial",
+    )
+    .await;
+    refuses(&trial, &trial.here(&format!("init {restore}")), "holds another trial").await;
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_restore_keeps_key_and_domain_and_doctor_lists_what_is_off() {
+        let [real, beside, new, second] = machines();
+        let restore = real_cluster(&real).await;
+        refuses(&real, &real.here(&format!("init {restore}")), "nothing was changed").await;
+
+        // While the real cluster writes to the place, a copy does not.
+        let printed = beside.init(&restore).await;
+        assert_eq!(kinds(&printed["still_off"]), ["backups", "hooks", "mail"], "{printed}");
+        beside.kill().await;
+        real.kill().await;
+
+        // The first attempt ends after it has restored the data.
+        let taken = TcpListener::bind((new.ip, 7200)).unwrap();
+        let first = new.here(&format!("init {restore} --client-port 7100 --peer-port 7200"));
+        refuses(&new, &first, "the data is restored").await;
+        refuses(&new, &format!("{first} --until 1"), "nothing was changed").await;
+        drop(taken);
+        let printed = new.init(&restore).await;
+        assert_eq!(printed["url"], "https://chat.example.test");
+        assert_eq!(printed["backups_resumed"], true, "{printed}");
+        assert!(new.read("quorate.toml").contains("127.0.0.9") && !new.read("quorate.toml").contains("acme_directory"));
+        second.join(printed["join_tokens"][0].as_str().unwrap()).await;
+        second.wait_roles("1 voter, 2 learner").await;
+        assert_eq!(second.read("backup-key"), real.read("backup-key"));
+        assert!(second.run("history tea").await.contains("hello"));
+
+        wait_still_off(&new, &["hooks", "mail"]).await;
+        let status = new.run("mail status").await;
+        new.run(status.lines().last().unwrap().trim().strip_prefix("quorate ").unwrap())
+            .await;
+        wait_still_off(&new, &["hooks"]).await;
+        new.run(&format!("hook put audit --url http://{}:7300/", new.ip)).await;
+        wait_still_off(&new, &[]).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn plain_init_on_restored_data_keeps_the_key_or_asks_for_it() {
+        let [real, new] = machines();
+        let restore = real_cluster(&real).await.replace("--restore", "backup restore");
+        new.run(&format!("{restore} --data-dir node/data")).await;
+        let (key, hidden) = (real.path("../key"), real.path("../hidden"));
+        std::fs::rename(&key, &hidden).unwrap();
+        let init = new.here("init --client-port 7100 --peer-port 7200");
+        refuses(&new, &init, "give it with --key-file").await;
+        std::fs::rename(&hidden, &key).unwrap();
+        new.run(&init).await;
+        assert_eq!(new.read("backup-key"), real.read("backup-key"));
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn empty_nodes_restore_by_a_setting_but_a_lost_disk_does_not() {
+        let [real, nodes @ ..] = machines::<4>();
+        real_cluster(&real).await;
+        real.kill().await;
+        let entry = |(machine, id): (&Machine, u64)| format!("{id}={0}:7200=http://{0}:7100", machine.ip);
+        let list = nodes.iter().zip(1..).map(entry).collect::<Vec<_>>().join(",");
+        let (backups, key) = (real.path("../place"), real.path("../key"));
+        for (machine, id) in nodes.iter().zip(1..) {
+            let (ip, data) = (machine.ip, machine.path("data"));
+            let settings = format!(
+                "id = {id}\ndata_dir = {data:?}\nclient_addr = '{ip}:7100'\npeer_addr = '{ip}:7200'\n\
+                 initial_cluster = '{list}'\nreplace_if_empty = true\nrestore_from = {backups:?}\nbackup_key_file = {key:?}"
+            );
+            std::fs::create_dir_all(data).unwrap();
+            std::fs::write(machine.path("quorate.toml"), settings).unwrap();
+            machine.node.start().unwrap();
+        }
+        let wait_text = async |machine: &Machine, text: &str| {
+            let look = async || {
+                let ended = machine
+                    .try_run(&format!("history tea --endpoints http://{}:7100", machine.ip))
+                    .await;
+                anyhow::ensure!(
+                    ended.stdout.contains(text),
+                    "{ended:?}\n{}",
+                    machine.node.log_tail(2000)
+                );
+                Ok(())
+            };
+            eventually(text, 2 * WAIT_LIMIT, look).await.unwrap();
+        };
+        for machine in &nodes {
+            wait_text(machine, "hello").await;
+        }
+        let [first, second, _] = &nodes;
+        second
+            .run(&format!("send tea later --endpoints http://{}:7100", second.ip))
+            .await;
+        first.kill().await;
+        std::fs::remove_dir_all(first.path("data")).unwrap();
+        first.node.start().unwrap();
+        wait_text(first, "later").await;
+    }
+}
