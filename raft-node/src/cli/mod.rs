@@ -159,7 +159,6 @@ pub(crate) fn run() -> ExitCode {
 fn node_directory(matches: &ArgMatches) -> Option<&PathBuf> {
     match matches.subcommand()? {
         ("init" | "join" | "cert", arguments) => arguments.get_one("dir"),
-        ("recover", arguments) => arguments.get_one("dirs"),
         _ => None,
     }
 }

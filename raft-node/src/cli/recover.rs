@@ -15,6 +15,7 @@ use raft_node::backup::repository::timeline::Until;
 use raft_node::backup::restore::choice::Choice;
 use raft_node::backup::restore::data_dir::{chown_to_dir_owner, cluster_start_us};
 use raft_node::backup::restore::source::{Erased, Source};
+use raft_node::lifecycle::file_owner::give_to_node_in;
 use raft_node::lifecycle::recovery::{Survivor, recover};
 use serde::Serialize;
 
@@ -223,6 +224,7 @@ impl Recover {
                 }
             };
             chown_to_dir_owner(into).map_err(Failure::local)?;
+            give_to_node_in(&best.dir, into).map_err(Failure::local)?;
             report.recovered = Some(RecoveryResult {
                 into: into.display().to_string(),
                 entries_applied: done.entries,

@@ -215,6 +215,14 @@ fn valid_for(params: &mut CertificateParams, lifetime: Duration) {
     params.not_after = epoch + now + lifetime;
 }
 
+/// Returns the existing file at this path, unless anybody could have put it there.
+fn replaced_by(file: &Path) -> Option<fs::Metadata> {
+    const WORLD_WRITABLE: u32 = 0o002;
+    let dir = fs::metadata(std::path::absolute(file).ok()?.parent()?).ok()?;
+    let old = fs::symlink_metadata(file).ok()?;
+    (old.is_file() && dir.mode() & WORLD_WRITABLE == 0).then_some(old)
+}
+
 /// Writes a file atomically, replacing any existing one.
 pub fn write(file: &Path, content: impl AsRef<[u8]>, mode: u32) -> anyhow::Result<()> {
     write_for_group(file, content.as_ref(), mode, None)
@@ -233,7 +241,7 @@ pub fn write_for_group(file: &Path, content: &[u8], mode: u32, group: Option<u32
         if group.is_some() {
             fchown(&file_new, None, group)?;
             file_new.set_permissions(fs::Permissions::from_mode(mode | 0o040))?;
-        } else if let Ok(old) = fs::symlink_metadata(file) {
+        } else if let Some(old) = replaced_by(file) {
             // The node must still be able to read a key that root has renewed. Only root may give a file away.
             let _ = fchown(&file_new, Some(old.uid()), Some(old.gid()));
         }

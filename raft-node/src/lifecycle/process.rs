@@ -23,8 +23,7 @@ pub fn run(
     token_file: Option<PathBuf>,
     restore: Option<FirstRestore>,
 ) -> Result<(), Failure> {
-    let keys_dir = options.keys.as_ref().map(|keys| keys.dir.as_path());
-    if let Err(warning) = create_files_for_node(&config.data_dir, keys_dir) {
+    if let Err(warning) = create_files_for_node(&config.data_dir) {
         tracing::warn!("{warning}");
     }
     if let Some((path, root)) = token_file.zip(config.accounts.root_token.clone()) {

@@ -1,7 +1,7 @@
 //! Root runs commands on the files of a node that has a user of its own.
 
 use std::fs;
-use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
 use std::path::{Path, PathBuf};
 
 use quorate_torture::cli;
@@ -64,12 +64,17 @@ async fn what_root_writes_for_a_node_belongs_to_its_user() {
     run("cert --renew 1=127.0.0.1").await;
     assert_users(&key);
 
-    // Anybody could have put that file into such a directory.
-    let shared = folder.join("shared");
-    fs::create_dir(&shared).unwrap();
-    fs::set_permissions(&shared, fs::Permissions::from_mode(0o1777)).unwrap();
-    fs::write(shared.join("IDENTITY"), "").unwrap();
-    give_away(&shared.join("IDENTITY"));
-    run("cert --dir shared 1=127.0.0.1").await;
-    assert_eq!(shared.join("ca.key").metadata().unwrap().uid(), 0);
+    // Anybody could have put a file into such a directory.
+    fs::set_permissions(folder.join("certs"), fs::Permissions::from_mode(0o1777)).unwrap();
+    run("cert --renew 1=127.0.0.1").await;
+    assert_eq!(key.metadata().unwrap().uid(), 0);
+
+    // A link does not get the user a file in a directory of root.
+    let target = folder.join("only-for-root");
+    fs::remove_file(data.join("LOCK")).unwrap();
+    symlink(&target, data.join("LOCK")).unwrap();
+    cluster.restart(1).unwrap();
+    cluster.node(1).process().wait_exit(WAIT_LIMIT).await.unwrap();
+    let log = cluster.node(1).process().log_tail(1000);
+    assert!(!target.exists() && log.contains("LOCK: Permission denied"), "{log}");
 }
