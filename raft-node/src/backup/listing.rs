@@ -52,6 +52,9 @@ pub struct Scheduled {
     /// Set while the uploaded files are behind the log.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub files_until: Option<String>,
+    /// How long the cluster waits before it records more time, if it is idle.
+    #[serde(skip)]
+    idle_pause: Duration,
 }
 
 #[derive(Debug, Serialize)]
@@ -99,6 +102,7 @@ impl Scheduled {
             bases: timeline.bases.iter().map(base).collect(),
             ends_with_gap: timeline.ends_with_gap(),
             files_until: timeline.head.and_then(|head| head.lagging_uploads_ms).map(format_ms),
+            idle_pause: Duration::from_millis(timeline.head.and_then(|head| head.next_within_ms).unwrap_or(0).into()),
         })
     }
 }
@@ -163,7 +167,7 @@ pub fn check_recent(listed: &Listed, within: Option<Duration>, now: Timestamp) -
         let has_any = times.clone().next().is_some();
         let newest = times.filter(|time| *time <= now + AHEAD_MAX).max();
         match newest.map(|time| Duration::try_from(now.duration_since(time)).unwrap_or_default()) {
-            Some(newest) if newest <= within.unwrap_or(age_max) => Ok(()),
+            Some(newest) if newest <= age_max => Ok(()),
             Some(newest) => Err(Failure::unhealthy(format!(
                 "there is no recent {what}: the newest time that can be restored is {} old",
                 age(newest.as_secs())
@@ -176,13 +180,18 @@ pub fn check_recent(listed: &Listed, within: Option<Duration>, now: Timestamp) -
     };
     if listed.scheduled.is_empty() {
         let times = listed.backups.iter().filter_map(|it| it.taken_at.as_ref());
-        return check(times.collect(), CREATED_AGE_MAX, "backup");
+        return check(times.collect(), within.unwrap_or(CREATED_AGE_MAX), "backup");
     }
     // A restored cluster stands in for its predecessor.
     listed.scheduled.iter().try_for_each(|own| {
         let related = listed.scheduled.iter().filter(|it| it.origin == own.origin);
+        let newest = related
+            .clone()
+            .max_by_key(|it| it.restorable.last().map(|span| &span.until));
+        let idle_pause = newest.map_or(Duration::ZERO, |it| it.idle_pause);
+        let age_max = within.map_or(SCHEDULED_AGE_MAX, |within| within + idle_pause);
         let times = related.filter_map(|it| it.files_until.iter().chain([&it.restorable.last()?.until]).min());
         let what = format!("scheduled backup of the cluster {}", own.cluster_id);
-        check(times.collect(), SCHEDULED_AGE_MAX, &what)
+        check(times.collect(), age_max, &what)
     })
 }

@@ -50,16 +50,20 @@ impl ErasedUsers {
             return Ok(None);
         }
         let (mut ids, mut listed_ms, mut count) = (BTreeSet::new(), 0, 0);
+        let mut last_successor = None;
         for related in &relatives.0 {
             if let Some(head) = related.head {
                 (listed_ms, count) = (head.complete_ms.max(listed_ms), head.erased.max(count));
+                let succession = related.repository.succession().await?;
+                last_successor = last_successor.max(succession.map(|it| (it.since_ms, head.complete_ms)));
             }
             ids.extend(related.repository.erased().await?);
         }
         let missing = count.saturating_sub(ids.len());
         Ok(Some(Self {
             ids,
-            listed_ms,
+            // A successor lists nobody while its predecessor writes again, so the latter's head says too much.
+            listed_ms: last_successor.map_or(listed_ms, |(_, head_ms)| head_ms),
             missing,
             is_strict: relatives.is_strict(),
         }))

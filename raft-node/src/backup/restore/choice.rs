@@ -1,5 +1,6 @@
 //! Finds the backup or the moment that a restore asks for.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jiff::Timestamp;
@@ -62,23 +63,34 @@ impl Source {
             }
         }
         let until = choice.until.unwrap_or(Until::Latest);
-        let (timeline, repository) = pick(found, until, cluster)?;
+        let mut successions = BTreeSet::new();
+        for (_, repository) in &found {
+            if let Some(succession) = repository.succession().await? {
+                successions.insert((succession.since_ms, repository.identity.cluster_id.clone()));
+            }
+        }
+        let (timeline, repository) = pick(found, until, cluster, successions.last())?;
         let kind = Kind::Scheduled(Box::new(repository.with_key(key)?), timeline, until);
         Ok(source(kind))
     }
 }
 
 /// Picks the repository that reaches `until`. A restored cluster has another one than its predecessor.
+/// `last_successor` has the time at which a cluster last took over the place, and that cluster's id.
 fn pick(
     mut found: Vec<(Timeline, Repository)>,
     until: Until,
     cluster: Option<&str>,
+    last_successor: Option<&(u64, String)>,
 ) -> Result<(Timeline, Repository), Failure> {
     let several = |found: &[(Timeline, Repository)]| {
         let ids: Vec<_> = found.iter().map(|(_, it)| it.identity.cluster_id.as_str()).collect();
         let ids = ids.join(", ");
+        let successor = last_successor.map_or(String::new(), |(since_ms, id)| {
+            format!(". Cluster {id} took over the place at {}", format_ms(*since_ms))
+        });
         Failure::Usage(format!(
-            "the place has backups of several clusters: add --cluster with one of {ids}"
+            "the place has backups of several clusters: add --cluster with one of {ids}{successor}"
         ))
     };
     let Some((_, first)) = found.first() else {

@@ -181,8 +181,8 @@ impl Worker<'_> {
         let Some(succession) = own.succession().await?.filter(|it| !it.is_forced) else {
             return Ok(());
         };
-        let (all, place) = (Repository::all(&own.destination).await?, &self.schedule.plan.place);
-        for other in self.node.scheduled.look_at_related(own, &all, place).await? {
+        let (all, location) = (Repository::all(&own.destination).await?, &self.schedule.plan.place);
+        for other in self.node.scheduled.look_at_related(own, &all, location).await? {
             let ended_ms = succession.predecessors.get(&other.cluster_id);
             if ended_ms.is_some_and(|ms| other.head_ms > *ms) && other.activity != Activity::Stopped {
                 return Err(Failure::conflict(format!(

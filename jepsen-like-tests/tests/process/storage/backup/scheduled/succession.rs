@@ -42,6 +42,9 @@ mod long {
         };
         eventually("the copy notices", WAIT_LIMIT, is_noticed).await.unwrap();
         assert_eq!(erased_at(&site), 0);
+        let verify = ["backup", "verify", &site.place, "--key-file", &site.key];
+        let undecided = quorate(&copy, &verify, 2).await;
+        assert!(undecided.stderr.contains("took over the place at"), "{undecided:?}");
 
         quorate(&copy, &[&schedule[..], &["--take-over"]].concat(), 0).await;
         let is_listed = async || (erased_at(&site) == 1).then_some(()).ok_or("not yet");
