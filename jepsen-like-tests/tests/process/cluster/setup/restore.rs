@@ -160,7 +160,7 @@ mod long {
         refuses(&new, &first, "the data is restored").await;
         refuses(&new, &format!("{first} --until 1"), "nothing was changed").await;
         drop(taken);
-        let printed = new.init(&restore).await;
+        let printed = new.init(&format!("{restore} --set outgoing_allow=127.0.0.0/8")).await;
         assert_eq!(printed["url"], "https://chat.example.test");
         assert_eq!(printed["backups_resumed"], true, "{printed}");
         assert!(new.read("quorate.toml").contains("127.0.0.9") && !new.read("quorate.toml").contains("acme_directory"));
