@@ -103,7 +103,11 @@ const FLAWS: [Flaw; 9] = [
 impl Flaw {
     /// Returns whether this flaw applies to the route. A route that never returns the error ignores the flaw.
     fn applies_to(&self, route: &Route) -> bool {
-        ["no route", "method_not_allowed"].contains(&self.code) || route.may_return(self.status, self.code)
+        match self.code {
+            "no route" | "method_not_allowed" => true,
+            "unauthenticated" => !route.is_probe(),
+            code => route.may_return(self.status, code),
+        }
     }
 }
 

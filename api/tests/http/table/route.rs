@@ -114,9 +114,10 @@ impl Route {
         self.errors.contains(&(status, code))
     }
 
-    /// Returns whether the route needs no authentication, like the health probes.
+    /// Returns whether the route needs no authentication, like the health probes. The metrics need it only on a node
+    /// with `--metrics-addr`, which the tests of processes cover.
     pub(super) fn is_probe(&self) -> bool {
-        !self.may_return(401, "unauthenticated")
+        !self.may_return(401, "unauthenticated") || self.pattern == "/metrics"
     }
 
     pub(super) fn is_read(&self) -> bool {

@@ -15,7 +15,7 @@ describe("further addresses", () => {
     const page = await fixture.open(t, ada, "#/admin/mail");
     assert.equal(await page.getByLabel("Address of this page").inputValue(), PUBLIC_URL);
 
-    await page.evaluate(() => (location.hash = "#/cluster"));
+    await page.evaluate(() => (window.location.hash = "#/cluster"));
     await page.locator(".node dl > div", { hasText: /Memory\d/ }).waitFor();
   });
 });
