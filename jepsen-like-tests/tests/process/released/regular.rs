@@ -12,6 +12,9 @@ use serde_json::{Value, json};
 use super::by;
 use crate::chat::edits::send_until_status;
 
+/// A user's 101st session ends the oldest one, and a sign-in that is repeated after a failover makes two.
+const ROUNDS_PER_ACCOUNT: u64 = 50;
+
 /// A simulated user. In each round it signs in, acquires a lock, sends and edits a message while holding the lock, and
 /// releases the lock.
 pub(super) struct Regular<'a> {
@@ -21,7 +24,7 @@ pub(super) struct Regular<'a> {
     pub(super) rounds: &'a AtomicU64,
 }
 
-/// The results of the requests that the cluster acknowledged to one simulated user ([`Regular`]).
+/// The results of the requests that the cluster acknowledged to one account of a [`Regular`].
 pub(super) struct Acknowledged {
     user: String,
     sessions: Vec<String>,
@@ -33,13 +36,21 @@ pub(super) struct Acknowledged {
 }
 
 impl Regular<'_> {
-    pub(super) async fn work(self, stop: &AtomicBool) -> Acknowledged {
-        let user = format!("regular-{}", self.number);
+    pub(super) async fn work(self, stop: &AtomicBool) -> Vec<Acknowledged> {
+        let mut accounts = Vec::new();
+        while !stop.load(Ordering::Relaxed) {
+            let user = format!("regular-{}-{}", self.number, accounts.len());
+            accounts.push(self.work_as(user, stop).await);
+        }
+        accounts
+    }
+
+    async fn work_as(&self, user: String, stop: &AtomicBool) -> Acknowledged {
         let lock = format!("/v1/locks/{user}");
         let account = json!({ "user": user, "password": "pw" });
         // All simulated users create their accounts as root, and idempotency keys are scoped by caller. So the key must
-        // include the user's number.
-        let key = format!("account-{}", self.number);
+        // include the user's name.
+        let key = format!("account-{user}");
         self.done(&Call::post("/v1/users", &account).key(&key), 201).await;
         let mut acknowledged = Acknowledged {
             user,
@@ -47,10 +58,7 @@ impl Regular<'_> {
             texts: Vec::new(),
             tokens: Vec::new(),
         };
-        for round in 0_u64.. {
-            if stop.load(Ordering::Relaxed) {
-                break;
-            }
+        for round in 0..ROUNDS_PER_ACCOUNT {
             let session = self.done(&Call::post("/v1/sessions", &account), 201).await["token"].clone();
             let session = session.as_str().unwrap().to_owned();
             let ask = async |what: &str, call: Call, status| {
@@ -62,7 +70,7 @@ impl Regular<'_> {
                 .as_u64()
                 .unwrap();
             let first = Call::post(messages("hall"), &json!({ "text": "first" }));
-            let held = format!("regular-{};token={token}", self.number);
+            let held = format!("{};token={token}", acknowledged.user);
             let seq = ask("send", first.header("If-Lock", held), 201).await["seq"].clone();
             let (path, text) = (
                 format!("{}/{seq}", messages("hall")),
@@ -80,6 +88,9 @@ impl Regular<'_> {
             acknowledged.texts.push((path, text));
             acknowledged.tokens.push(token);
             self.rounds.fetch_add(1, Ordering::Relaxed);
+            if stop.load(Ordering::Relaxed) {
+                break;
+            }
         }
         acknowledged
     }

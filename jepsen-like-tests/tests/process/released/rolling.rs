@@ -302,7 +302,7 @@ async fn under_load(cluster: Cluster, steps: impl AsyncFnOnce(&Loaded)) {
     });
     let (acknowledged, ()) = tokio::join!(join_all(regulars), steps);
     load.stop().await.unwrap();
-    for acknowledged in acknowledged {
+    for acknowledged in acknowledged.iter().flatten() {
         acknowledged.check(&loaded.cluster).await.unwrap();
     }
     loaded.chat.drain_and_check().await.unwrap();
