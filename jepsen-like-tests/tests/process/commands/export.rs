@@ -127,71 +127,75 @@ async fn an_export_is_read_back_to_the_same_messages() {
     assert_same(&given, &content(&export(&fresh, "moved").await));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn everything_about_one_user_is_exported_and_read_back() {
-    let cluster = Cluster::options().nodes(1).start().await.unwrap();
-    for user in ["ada", "ben"] {
-        let call = Call::post(
-            "/v1/users",
-            &json!({ "user": user, "email": format!("{user}@example.org") }),
-        );
-        cluster.expect(1, call, 201).await.unwrap();
-    }
-    for room in ["tea", "left", "a:b", "quiet"] {
-        let call = Call::post(
-            "/v1/rooms",
-            &json!({ "room": room, "kind": "group", "members": ["ada", "ben"] }),
-        );
-        cluster.expect(1, call, 201).await.unwrap();
-    }
-    for (number, room) in (0..900).zip(["tea", "tea", "left", "a:b"].into_iter().cycle()) {
-        let user = if number % 3 == 0 { "ben" } else { "ada" };
-        let post = json!({ "text": format!("{number}"), "mentions": ["ben"], "attributes": { "n": number } });
-        let call = Call::post(messages(room), &post).as_user(user);
-        cluster.expect(1, call, 201).await.unwrap();
-    }
-    let keeps = Call::put("/v1/me/data/theme", &json!({ "value": "dark" })).as_user("ada");
-    cluster.expect(1, keeps, 204).await.unwrap();
-    let leaves = Call::new(reqwest::Method::DELETE, "/v1/rooms/left/members/ada").as_user("ada");
-    cluster.expect(1, leaves, 204).await.unwrap();
-
-    let export = async |dir: &str| {
-        let dir = cluster.folder().join(dir);
-        quorate(&cluster, &["user", "export", "ada", "--dir", text(&dir)]).await;
-        dir
-    };
-    let first = export("first").await;
-    let person: Value = serde_json::from_slice(&std::fs::read(first.join("user.json")).unwrap()).unwrap();
-    assert_eq!(person["user"]["email"], "ada@example.org");
-    assert_eq!(person["data"], json!({ "theme": "dark" }));
-    assert_eq!(person["rooms"].as_array().unwrap().len(), 3);
-    assert_eq!(person["sessions"], json!([]));
-    let files = std::fs::read_dir(first.join("messages")).unwrap();
-    let mut files: Vec<PathBuf> = files.map(|file| file.unwrap().path()).collect();
-    files.sort();
-    let names: Vec<_> = files.iter().map(|file| file.file_name().unwrap()).collect();
-    assert_eq!(names, ["a:b.jsonl", "left.jsonl", "tea.jsonl"]);
-
-    // Ignore the seqs, because the copy holds only this user's messages and numbers them anew.
-    let said = |path: &Path| {
-        let mut messages = content(path);
-        messages.iter_mut().for_each(|message| drop(message["seq"].take()));
-        messages
-    };
-    let given: Vec<Vec<Value>> = files.iter().map(|file| said(file)).collect();
-    assert_eq!(given.iter().map(Vec::len).sum::<usize>(), 600);
-    for (number, (file, given)) in files.iter().zip(&given).enumerate() {
-        let room = format!("copy-{number}");
-        quorate(&cluster, &["import", "jsonl", text(file), "--room", &room]).await;
-        let copy = export("second").await.join("messages").join(format!("{room}.jsonl"));
-        assert_same(given, &said(&copy));
-    }
-}
-
 #[track_caller]
 fn assert_same(given: &[Value], copy: &[Value]) {
     for (given, copy) in given.iter().zip(copy) {
         assert_eq!(given, copy);
     }
     assert_eq!(given.len(), copy.len());
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn everything_about_one_user_is_exported_and_read_back() {
+        let cluster = Cluster::options().nodes(1).start().await.unwrap();
+        for user in ["ada", "ben"] {
+            let call = Call::post(
+                "/v1/users",
+                &json!({ "user": user, "email": format!("{user}@example.org") }),
+            );
+            cluster.expect(1, call, 201).await.unwrap();
+        }
+        for room in ["tea", "left", "a:b", "quiet"] {
+            let call = Call::post(
+                "/v1/rooms",
+                &json!({ "room": room, "kind": "group", "members": ["ada", "ben"] }),
+            );
+            cluster.expect(1, call, 201).await.unwrap();
+        }
+        for (number, room) in (0..900).zip(["tea", "tea", "left", "a:b"].into_iter().cycle()) {
+            let user = if number % 3 == 0 { "ben" } else { "ada" };
+            let post = json!({ "text": format!("{number}"), "mentions": ["ben"], "attributes": { "n": number } });
+            let call = Call::post(messages(room), &post).as_user(user);
+            cluster.expect(1, call, 201).await.unwrap();
+        }
+        let keeps = Call::put("/v1/me/data/theme", &json!({ "value": "dark" })).as_user("ada");
+        cluster.expect(1, keeps, 204).await.unwrap();
+        let leaves = Call::new(reqwest::Method::DELETE, "/v1/rooms/left/members/ada").as_user("ada");
+        cluster.expect(1, leaves, 204).await.unwrap();
+
+        let export = async |dir: &str| {
+            let dir = cluster.folder().join(dir);
+            quorate(&cluster, &["user", "export", "ada", "--dir", text(&dir)]).await;
+            dir
+        };
+        let first = export("first").await;
+        let person: Value = serde_json::from_slice(&std::fs::read(first.join("user.json")).unwrap()).unwrap();
+        assert_eq!(person["user"]["email"], "ada@example.org");
+        assert_eq!(person["data"], json!({ "theme": "dark" }));
+        assert_eq!(person["rooms"].as_array().unwrap().len(), 3);
+        assert_eq!(person["sessions"], json!([]));
+        let files = std::fs::read_dir(first.join("messages")).unwrap();
+        let mut files: Vec<PathBuf> = files.map(|file| file.unwrap().path()).collect();
+        files.sort();
+        let names: Vec<_> = files.iter().map(|file| file.file_name().unwrap()).collect();
+        assert_eq!(names, ["a:b.jsonl", "left.jsonl", "tea.jsonl"]);
+
+        // Ignore the seqs, because the copy holds only this user's messages and numbers them anew.
+        let said = |path: &Path| {
+            let mut messages = content(path);
+            messages.iter_mut().for_each(|message| drop(message["seq"].take()));
+            messages
+        };
+        let given: Vec<Vec<Value>> = files.iter().map(|file| said(file)).collect();
+        assert_eq!(given.iter().map(Vec::len).sum::<usize>(), 600);
+        for (number, (file, given)) in files.iter().zip(&given).enumerate() {
+            let room = format!("copy-{number}");
+            quorate(&cluster, &["import", "jsonl", text(file), "--room", &room]).await;
+            let copy = export("second").await.join("messages").join(format!("{room}.jsonl"));
+            assert_same(given, &said(&copy));
+        }
+    }
 }
