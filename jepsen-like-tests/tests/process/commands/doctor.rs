@@ -123,7 +123,9 @@ async fn the_doctor_names_each_mistake_and_nothing_else() {
     );
     assert!(output.stdout.contains("12345 at node 3"), "{}", output.stdout);
     let bundle = std::fs::read_to_string(bundle).unwrap();
-    assert!(bundle.contains("quorate_raft_applied_index") && !bundle.contains("root-token-of"));
+    // An advice names the flag.
+    let bundle = bundle.replace("--root-token-file", "");
+    assert!(bundle.contains("quorate_raft_applied_index") && !bundle.contains("root-token"));
 
     cluster.create_room(1, "later").await.unwrap();
     let read = Call::get("/v1/rooms/later");

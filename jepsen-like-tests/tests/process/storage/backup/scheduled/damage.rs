@@ -22,6 +22,19 @@ mod long {
         let size = |path: &PathBuf| path.metadata().unwrap().len();
         let table = stored_in(&site, "contents").into_iter().max_by_key(size).unwrap();
         flip_a_bit(&table);
+        // `verify` marks the damage and reports it. It gets a copy and no cluster, so that the proof must find it too.
+        let (folder, elsewhere) = (tempfile::tempdir().unwrap(), unused_addresses::<1>().unwrap()[0].url());
+        for file in files_below(site.place.as_ref()) {
+            let copy = folder.path().join(file.strip_prefix(&site.place).unwrap());
+            std::fs::create_dir_all(copy.parent().unwrap()).unwrap();
+            // The node may rename a temporary file meanwhile.
+            assert!(std::fs::copy(&file, copy).is_ok() || !file.exists(), "{file:?}");
+        }
+        let mut verify = site.cluster.bare_cli(&["backup", "verify", path_str(folder.path())]);
+        verify.args(["--key-file", &site.key, "--endpoints", &elsewhere]);
+        let verified = cli::run(verify, RUN_TIMEOUT).await.unwrap();
+        assert_eq!(verified.code, Some(1), "{verified:?}");
+        assert!(verified.stderr.contains("is damaged"), "{verified:?}");
 
         // The next base takes the table for stored.
         site.schedule(&["--every", "1s", "--keep", "2s"]).await;
