@@ -61,6 +61,9 @@ pub struct Policy {
     /// The seconds for which a sign-in through an issuer shows that the person still belongs there.
     #[doc(hidden)]
     pub login_vouches_s: Since<7, Option<u64>>,
+    /// Whether an encrypted room refuses every message that is not encrypted.
+    #[doc(hidden)]
+    pub refuse_clear_text: Since<7, bool>,
 }
 
 /// A ready-made policy.
@@ -93,6 +96,7 @@ impl Policy {
             strict_deletion: Since(false),
             self_erasure: Since(SelfErasure::Off),
             login_vouches_s: Since(None),
+            refuse_clear_text: Since(false),
         }
     }
 
@@ -193,6 +197,7 @@ impl Rules for UpdatePolicy {
             strict_deletion: before.strict_deletion,
             self_erasure: before.self_erasure,
             login_vouches_s: before.login_vouches_s,
+            refuse_clear_text: before.refuse_clear_text,
         };
         // Choosing the default for the first time is a change too: it ends the nodes' warning.
         if policy != before || before.rev == Revision(0) {

@@ -116,6 +116,9 @@ pub enum Policy {
         /// With `none`, only the texts of e-mails end, after 7 days
         #[arg(long, value_name = "TIME", value_parser = parse_time_limit)]
         login_vouches: Option<Value>,
+        /// Whether an encrypted room refuses every message that is not encrypted, also from bots and hooks
+        #[arg(long, value_name = "true|false", hide_possible_values = true)]
+        refuse_clear_text: Option<bool>,
         /// New users who sign in through this issuer (the `iss` of its tokens) become guests; may be repeated. Replaces
         /// the earlier list
         #[arg(long, value_name = "ISSUER", conflicts_with = "no_guest_issuers")]
@@ -148,6 +151,7 @@ impl Policy {
                 strict_deletion,
                 self_erasure,
                 login_vouches,
+                refuse_clear_text,
                 guest_issuer,
                 no_guest_issuers,
             } => {
@@ -166,6 +170,7 @@ impl Policy {
                     ("strict_deletion", strict_deletion.map(Value::from)),
                     ("self_erasure", self_erasure.map(Value::from)),
                     ("login_vouches_s", login_vouches),
+                    ("refuse_clear_text", refuse_clear_text.map(Value::from)),
                     ("guest_issuers", has_issuers.then(|| guest_issuer.into())),
                 ])?;
                 client.update_policy(&patch).await?
@@ -216,6 +221,7 @@ fn rows(policy: &wire::Policy) -> Vec<Vec<String>> {
         row(["strict_deletion", &policy.strict_deletion.to_string(), ""]),
         row(["self_erasure", &text(&json["self_erasure"], "off"), ""]),
         row(["login_vouches", vouches.as_deref().unwrap_or(NO_LIMIT), ""]),
+        row(["refuse_clear_text", &policy.refuse_clear_text.to_string(), ""]),
     ];
     rows.extend(
         policy

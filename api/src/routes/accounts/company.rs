@@ -113,6 +113,14 @@ const FIELDS: &[Field] = &[
         caution: None,
     },
     Field {
+        name: "refuse_clear_text",
+        version: 7,
+        current: |policy| policy.refuse_clear_text.0.into(),
+        advised: Advised::Flag(true),
+        problem: "a program can send unencrypted text into an encrypted room",
+        caution: Some("Bots, hooks and bridges that do not encrypt can no longer write in encrypted rooms."),
+    },
+    Field {
         name: "users.look_alike_names",
         version: 5,
         current: |policy| policy.users.look_alike_names.into(),

@@ -88,6 +88,9 @@ struct PolicyPatch {
     #[schemars(range(min = 1, max = LOGIN_VOUCHES_S_MAX))]
     login_vouches_s: Option<Option<u64>>,
     #[serde(deserialize_with = "non_null")]
+    #[schemars(with = "bool")]
+    refuse_clear_text: Option<bool>,
+    #[serde(deserialize_with = "non_null")]
     #[schemars(with = "Vec<schema::Issuer>", length(max = policy::GUEST_ISSUERS_MAX))]
     guest_issuers: Option<Set<{ policy::GUEST_ISSUERS_MAX }>>,
 }
@@ -177,11 +180,13 @@ async fn patch(call: Call) -> Result<Response, Problem> {
         strict_deletion: given.strict_deletion,
     };
     // The oldest command that holds the change is used, because the cluster may not have the newest version yet.
-    let committed = if given.self_erasure.is_some() || given.login_vouches_s.is_some() {
+    let is_whole = given.self_erasure.is_some() || given.login_vouches_s.is_some() || given.refuse_clear_text.is_some();
+    let committed = if is_whole {
         let whole = UpdateWholePolicy {
             strict,
             self_erasure: given.self_erasure.map(self_erasure_from),
             login_vouches_s: given.login_vouches_s,
+            refuse_clear_text: given.refuse_clear_text,
         };
         call.write_checked(intent, whole).await?
     } else if (strict.strict_grants, strict.require_leader, strict.strict_deletion) != (None, None, None) {
@@ -212,6 +217,7 @@ fn render(policy: &Policy) -> Object {
         .optional("strict_deletion", policy.strict_deletion.0.then_some(true))
         .optional("self_erasure", render_self_erasure(policy.self_erasure.0))
         .optional("login_vouches_s", policy.login_vouches_s.0)
+        .optional("refuse_clear_text", policy.refuse_clear_text.0.then_some(true))
         .field("guest_issuers", &policy.guest_issuers)
         .field("rev", &policy.rev.0)
 }

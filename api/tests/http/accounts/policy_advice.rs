@@ -33,7 +33,7 @@ async fn follow_advice(node: &Node) -> Value {
 async fn each_advice_ends_by_its_own_patch() {
     let node = Node::new();
     let all = advice(&node).await;
-    assert_eq!((names(&all).len(), &all["rev"]), (14, &json!(0)));
+    assert_eq!((names(&all).len(), &all["rev"]), (15, &json!(0)));
     for (done, one) in all["advice"].as_array().unwrap().iter().enumerate() {
         change(&node, &one["patch"]).await;
         assert_eq!(names(&advice(&node).await), names(&all)[done + 1..]);
@@ -131,5 +131,8 @@ async fn an_older_cluster_is_advised_only_what_it_can_store() {
         (&json!(true), None)
     );
     node.replica.apply_as_root([RaiseVersion { to: 7 }.into()]);
-    assert_eq!(names(&advice(&node).await), ["login_vouches_s", "self_erasure"]);
+    assert_eq!(
+        names(&advice(&node).await),
+        ["login_vouches_s", "self_erasure", "refuse_clear_text"]
+    );
 }

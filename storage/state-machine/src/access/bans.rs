@@ -1,7 +1,10 @@
 //! Refuses banned users. [`crate::moderation::bans`] has the commands.
 
+use crate::access::levels::Power;
 use crate::accounts::former_accounts::{self, Spared};
 use crate::engine::prelude::*;
+use crate::engine::version::SANCTIONS;
+use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::policy;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -39,9 +42,19 @@ pub(crate) fn check<V: View + ?Sized>(
     }
 }
 
-/// Returns whether only the moderators of a native room may learn who is banned from it. Never below cluster version 6.
-pub(crate) fn are_private<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<bool, Fatal> {
-    Ok(policy::current(read)?.strict_grants.0)
+/// Returns whether only those who may ban learn who is banned from a room. Never below cluster version 6, or below
+/// [`SANCTIONS`] in a Matrix room.
+pub(crate) fn are_private<V: View + ?Sized>(read: &Reader<'_, V>, is_matrix: bool) -> Result<bool, Fatal> {
+    Ok(policy::current(read)?.strict_grants.0 && (!is_matrix || read.version()? >= SANCTIONS))
+}
+
+/// Returns whether this is a Matrix room whose bans the caller may not learn of, by the present power levels.
+pub(crate) fn are_hidden_by_level<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    room: &RoomNameRow,
+) -> Result<bool, Fatal> {
+    Ok(room.is_matrix.0 && are_private(read, true)? && !Power::of(read, who, room)?.may_ban())
 }
 
 /// Refuses to add or invite `user` if they are banned from the room.
@@ -55,7 +68,11 @@ pub(crate) fn check_target<V: View>(
         now_ms: context.now_ms(),
         ..AuthenticatedCaller::new(user.id, user.name.clone())
     };
-    match check(&context.read(), &who, room_name, room) {
+    let read = context.read();
+    match check(&read, &who, room_name, room) {
+        Err(Stop::Refused(_)) if are_hidden_by_level(&read, &context.caller, room)? => {
+            Err(MatrixRefusal::LevelTooLow.into())
+        }
         Err(Stop::Refused(Refusal::Banned { room, .. })) => {
             let user = user.name.clone();
             Err(Refusal::IsBanned { user, room }.into())

@@ -4,7 +4,7 @@
 //! this module finds the user who has that identity. Users are matched by issuer and subject, never by name. The same
 //! name may belong to another user in this store, or the issuer may reassign it.
 
-use crate::accounts::grants::dismissal::{self, Grant};
+use crate::accounts::grants::dismissal::{self, Given};
 use crate::accounts::grants::{account, logins};
 use crate::accounts::in_person::{self, Doubt, Way};
 use crate::accounts::issuers::imported;
@@ -182,7 +182,7 @@ impl Rules for LinkIdentity {
                 in_person::mark(context, user, way, doubt)?;
             }
         }
-        dismissal::record(context, user, Grant::of(&self.identity), true)?;
+        dismissal::record(context, user, Given::of(&self.identity), true)?;
         invites::note_own_change(context, user)?;
         Ok(Applied::new(Changed))
     }
@@ -269,7 +269,7 @@ pub(crate) fn restore_for_user<V: View>(context: &mut Context<'_, V>, user: User
             None => context.put(at::Identity { name }, &IdentityRow { user }),
             Some(_) => {
                 context.delete(at::UserIdentity { user, name });
-                dismissal::record(context, user, Grant::of(&identity), false)?;
+                dismissal::record(context, user, Given::of(&identity), false)?;
                 in_person::mark(context, user, Way::of(&identity), Doubt::None)?;
             }
         }
@@ -350,7 +350,7 @@ pub(super) fn unlink<V: View>(context: &mut Context<'_, V>, user: UserId, identi
     imported::close(context, user)?;
     in_person::mark(context, user, Way::of(identity), Doubt::None)?;
     account::note_removed_way(context, user)?;
-    dismissal::record(context, user, Grant::of(identity), false)
+    dismissal::record(context, user, Given::of(identity), false)
 }
 
 /// The maximum number of names to try for a new user.

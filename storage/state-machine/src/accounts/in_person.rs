@@ -6,7 +6,7 @@
 
 use crate::accounts::confirmation::{CONFIRMED_MS, is_app};
 use crate::accounts::factors::{self, FactorsRow};
-use crate::accounts::grants::dismissal::Grant;
+use crate::accounts::grants::dismissal::Given;
 use crate::accounts::identities::Identity;
 use crate::accounts::refusal::AccountRefusal;
 use crate::engine::prelude::*;
@@ -38,7 +38,7 @@ pub(crate) struct SessionDoubts {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) enum Way {
     /// The password, the admin's role or an identity.
-    Granted(Grant),
+    Granted(Given),
     /// The confirmed address, which can reset the password.
     Address,
     Totp,
@@ -47,11 +47,11 @@ pub(crate) enum Way {
 }
 
 impl Way {
-    pub(crate) const PASSWORD: Self = Self::Granted(Grant::Password);
-    pub(crate) const ROLE: Self = Self::Granted(Grant::Role);
+    pub(crate) const PASSWORD: Self = Self::Granted(Given::Password);
+    pub(crate) const ROLE: Self = Self::Granted(Given::Role);
 
     pub(crate) fn of(identity: &Identity) -> Self {
-        Self::Granted(Grant::of(identity))
+        Self::Granted(Given::of(identity))
     }
 }
 

@@ -1,7 +1,7 @@
 //! Password reset, for a user who has lost their password or never had one. An admin requests a token and gives it to
 //! the user, who can set a password with it once.
 
-use crate::accounts::grants::dismissal::{self, Grant};
+use crate::accounts::grants::dismissal::{self, Given};
 use crate::accounts::grants::{self, Grantor};
 use crate::accounts::in_person::{self, Doubt, Way};
 use crate::accounts::mail::links;
@@ -112,7 +112,7 @@ impl Rules for SetPassword {
         };
         in_person::mark(context, user, Way::PASSWORD, doubt)?;
         delete_token(context, user)?;
-        dismissal::record(context, user, Grant::Password, false)?;
+        dismissal::record(context, user, Given::Password, false)?;
         // An intruder in the mailbox must not get new guesses at the second factor.
         if !is_mailed {
             factors::after_new_password(context, user, false)?;

@@ -8,7 +8,7 @@
 //! A renamed user keeps the old name as an alias. Nobody else can take it until the user is deleted.
 
 use crate::accounts::grants::account;
-use crate::accounts::grants::dismissal::{self, Grant};
+use crate::accounts::grants::dismissal::{self, Given};
 use crate::accounts::in_person::{self, Doubt, Way};
 use crate::accounts::issuers::imported;
 use crate::accounts::mail::addresses;
@@ -480,7 +480,7 @@ pub(super) fn create<V: View>(
         enforce::check_password(&context.read(), &row)?;
     }
     let id = add(context, &row)?;
-    dismissal::record(context, id, Grant::Password, row.password_hash.is_some())?;
+    dismissal::record(context, id, Given::Password, row.password_hash.is_some())?;
     former_accounts::inherit(context, id, &row.name)?;
     if is_sign_up {
         invites::note_unvouched(context, id)?;
@@ -596,7 +596,7 @@ pub(super) fn update_keeping<V: View>(
     }
     context.check_conditions(Some(before.rev))?;
     if let Some(role) = granted_role {
-        dismissal::record(context, id, Grant::Role, role != UserRole::User)?;
+        dismissal::record(context, id, Given::Role, role != UserRole::User)?;
     }
     record_doubts(context, id, &before, named_role, &password_hash)?;
     let mut row = before.clone();
@@ -681,7 +681,7 @@ pub(super) fn update_keeping<V: View>(
         context.announce(Change::ProfileChanged(id))?;
     }
     if locked_out || row.password_hash != before.password_hash {
-        dismissal::record(context, id, Grant::Password, sets_password)?;
+        dismissal::record(context, id, Given::Password, sets_password)?;
         password_reset::delete_token(context, id)?;
         factors::after_new_password(context, id, locked_out)?;
         if sets_password {

@@ -6,6 +6,7 @@ use crate::accounts::grants::{self, Delegation, Grant, Grantor, Kind};
 use crate::accounts::last_use::{self, Used, number_of_hash};
 use crate::bus::consumers::QueueRefusal;
 use crate::bus::hooks::allowed_room;
+use crate::chat::refusal::ChatRefusal;
 use crate::engine::command::Caller;
 use crate::engine::prelude::*;
 use crate::engine::version::BUS;
@@ -29,9 +30,9 @@ impl IncomingRow {
         Delegation::new(Kind::IncomingHook, self.sender, &self.grant.0).given_by(self.grantor)
     }
 
-    /// Returns whether the hook posts no more, because its maker did not know that the room is encrypted.
+    /// Returns whether the hook posts no more, because the room is encrypted.
     pub(crate) fn is_shut_out<V: View + ?Sized>(&self, read: &Reader<'_, V>, room: RoomId) -> Result<bool, Fatal> {
-        Ok(!self.knows_encryption.0 && encryption::is_encrypted(read, room)?)
+        encryption::shuts_out(read, room, self.knows_encryption.0)
     }
 }
 
@@ -84,6 +85,9 @@ impl Rules for AddIncoming {
         context.check_conditions(None)?;
         if sender != UserId::ROOT && read.member(room, sender, &user)?.is_none() {
             return Err(QueueRefusal::SenderIsStranger { user, room: self.room }.into());
+        }
+        if encryption::refuses_clear_text(&read, room)? {
+            return Err(ChatRefusal::ClearText.into());
         }
         let knows_encryption = Since(encryption::is_encrypted(&read, room)?);
         let others = of_room(&read, room)?;

@@ -7,7 +7,7 @@ mod row;
 
 pub(crate) use self::row::{CallRow, KIND_CALL, expire};
 use crate::accounts::blocks;
-use crate::chat::messages::{NewMessage, SendMessages, client_ids};
+use crate::chat::messages::{self, NewMessage, SendMessages, client_ids};
 use crate::chat::posting;
 use crate::chat::refusal::ChatRefusal;
 use crate::engine::prelude::*;
@@ -123,7 +123,8 @@ impl Rules for StartCall {
             messages: vec![message],
             batch: false,
         };
-        send.apply(context)?;
+        // The message holds no words of the caller.
+        messages::send(context, send, false)?;
         row.store(context, room)?;
         Ok(Applied::new(describe(&context.read(), room, &row)?))
     }

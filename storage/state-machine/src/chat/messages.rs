@@ -139,7 +139,9 @@ impl Rules for SendMessages {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SendResponse>, Stop> {
-        send(context, self)
+        // A Matrix event has been checked with its type.
+        let is_clear_text = !context.writes_own_events();
+        send(context, self, is_clear_text)
     }
 }
 
@@ -197,7 +199,12 @@ fn runs(seqs: &[Seq]) -> Vec<(Seq, u64)> {
 
 // ---- Helpers ----
 
-fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<Applied<SendResponse>, Stop> {
+/// Stores the messages. `is_clear_text` says whether they hold words of the sender that an encrypted room may refuse.
+pub(crate) fn send<V: View>(
+    context: &mut Context<'_, V>,
+    command: SendMessages,
+    is_clear_text: bool,
+) -> Result<Applied<SendResponse>, Stop> {
     let SendMessages {
         room: room_name,
         messages,
@@ -230,7 +237,11 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
         .and_then(|message| message.kind.as_deref())
         .filter(|_| is_event);
     // A repeated send gets its first answer, even if the room has become read-only since.
-    if let Err(refusal) = posting::check_sender(&read, &context.caller, &found, event_kind.unwrap_or(MESSAGE))
+    let mut admitted = posting::check_sender(&read, &context.caller, &found, event_kind.unwrap_or(MESSAGE));
+    if is_clear_text {
+        admitted = admitted.and_then(|()| clear_text::check(&read, &found));
+    }
+    if let Err(refusal) = admitted
         && has_new_message(context, room, &before, &messages)?
     {
         return Err(refusal);

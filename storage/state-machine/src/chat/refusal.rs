@@ -55,6 +55,8 @@ pub enum ChatRefusal {
     Encrypted,
     #[doc(hidden)]
     NeverListed,
+    #[doc(hidden)]
+    ClearText,
 }
 
 impl ChatRefusal {
@@ -74,7 +76,7 @@ impl ChatRefusal {
             }
             Self::UnknownRecipient { .. } => Code::Invalid,
             Self::Archived | Self::ArchiveForbidden => Code::Forbidden,
-            Self::Encrypted | Self::NeverListed => Code::Conflict,
+            Self::Encrypted | Self::ClearText | Self::NeverListed => Code::Conflict,
             Self::NotScheduled => Code::NotFound,
             Self::AlreadySent | Self::TooManyScheduled => Code::Conflict,
             Self::SendTimeOutOfRange => Code::Invalid,
@@ -87,7 +89,7 @@ impl ChatRefusal {
             Self::CallEnded { .. } => Some(Cause::CallEnded),
             Self::TooManyCalls { .. } => Some(Cause::Quota),
             Self::Archived => Some(Cause::ReadOnly),
-            Self::Encrypted => Some(Cause::Encrypted),
+            Self::Encrypted | Self::ClearText => Some(Cause::Encrypted),
             Self::CallFull => Some(Cause::CallFull),
             Self::NotInCall => Some(Cause::NotInCall),
             _ => None,
@@ -121,6 +123,11 @@ impl ChatRefusal {
             Self::ArchiveForbidden => "only owners may archive or unarchive a room".to_owned(),
             Self::Encrypted => {
                 "the room is end-to-end encrypted, and this text would not be: use a Matrix client, such as Element"
+                    .to_owned()
+            }
+            Self::ClearText => {
+                "the room is end-to-end encrypted, and the policy's refuse_clear_text allows no unencrypted text in it: \
+                 use a Matrix client that encrypts, or a room without encryption"
                     .to_owned()
             }
             Self::NeverListed => "listed: a direct room is never listed".to_owned(),

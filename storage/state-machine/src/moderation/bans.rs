@@ -4,7 +4,7 @@
 //! extra lookup.
 
 pub use crate::access::bans::BanRow;
-use crate::access::bans::{are_private, bans_of};
+use crate::access::bans::{are_hidden_by_level, are_private, bans_of};
 use crate::access::roles::RoomAccess;
 use crate::accounts::former_accounts::{self, Spared};
 use crate::accounts::{blocks, retained};
@@ -13,6 +13,7 @@ use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::version::MODERATION;
 use crate::entity::RoomKind;
+use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::policy::enforce;
 use crate::{fields, names};
 
@@ -159,7 +160,7 @@ pub(crate) fn set<V: View>(
         context.touch(Touched::Left { room, user });
     }
     let banned = is_banned;
-    if found.is_matrix.0 || !are_private(&context.read())? {
+    if !are_private(&context.read(), found.is_matrix.0)? {
         context.emit_and_record(room, EventBody::Banned { user: name, banned })?;
     } else if member.is_some() && banned {
         context.emit_and_record(room, EventBody::Member { user: name, role: None })?;
@@ -236,6 +237,7 @@ impl TypedQuery for ListBans {
         let found = read.require_room(who, &self.room)?;
         let room = found.room;
         RoomAccess::of(read, who, &self.room, &found)?.check_list_bans()?;
+        MatrixRefusal::LevelTooLow.unless(!are_hidden_by_level(read, who, &found)?)?;
         let after = self.after.map(|user| at::Ban { room, user }.encode(read.space));
         let ban = |key: &[u8], value: &[u8]| {
             let (id, row) = (at::Ban::decode(key)?.user, BanRow::from_bytes(value)?);

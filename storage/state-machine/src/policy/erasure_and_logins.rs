@@ -28,6 +28,7 @@ pub struct UpdateWholePolicy {
     pub self_erasure: Option<SelfErasure>,
     /// `Some(None)` removes the limit.
     pub login_vouches_s: Option<Option<u64>>,
+    pub refuse_clear_text: Option<bool>,
 }
 
 impl Rules for UpdateWholePolicy {
@@ -50,6 +51,7 @@ impl Rules for UpdateWholePolicy {
         let mut policy = before.clone();
         policy.self_erasure = self.self_erasure.map_or(before.self_erasure, Since);
         policy.login_vouches_s = self.login_vouches_s.map_or(before.login_vouches_s, Since);
+        policy.refuse_clear_text = self.refuse_clear_text.map_or(before.refuse_clear_text, Since);
         if policy != before {
             policy.rev = context.rev;
             context.put(at::Policy {}, &*policy);

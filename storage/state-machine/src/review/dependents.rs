@@ -1,9 +1,9 @@
 //! Lists what others would lose if a user were deleted. For admins.
 
 use super::user::check_version;
-use super::{Access, AccessId, AccessKind as Kind, Ending, Found, SEARCHED_ROWS_MAX, State, own, page, session};
+use super::{Access, AccessId, AccessKind as Kind, Ending, Found, SEARCHED_ROWS_MAX, State, own, page, session_row};
 use crate::accounts::grants::GrantedSessionRow;
-use crate::accounts::grants::dismissal::{Grant, handover};
+use crate::accounts::grants::dismissal::{Given, handover};
 use crate::bus::consumers::{self, QueueKind};
 use crate::bus::incoming::IncomingRow;
 use crate::chat::invite_links::listed;
@@ -79,7 +79,7 @@ fn sessions<V: View + ?Sized>(read: &Reader<'_, V>, admin: UserId, kind: Kind, f
     let rows: Vec<(_, GrantedSessionRow)> = read.rows(from..to, false, SEARCHED_ROWS_MAX)?;
     let mut entries = Vec::new();
     for (key, GrantedSessionRow { user }) in &rows {
-        let row = session(read, *user, key.began)?;
+        let row = session_row(read, *user, key.began)?;
         if let Some(row) = row.filter(|row| row.terms.0.is_key == (kind == Kind::Key)) {
             let mut entry = Access::new(kind.id(key.began.0), None);
             (entry.user, entry.name) = (read.name_of(*user)?, row.device);
@@ -144,10 +144,10 @@ fn settings<V: View + ?Sized>(read: &Reader<'_, V>, admin: UserId, kind: Kind, f
         handover::set_by(read, admin, UserId(first), SEARCHED_ROWS_MAX)?,
         Vec::new(),
     );
-    let kind_of = |grant: &Grant| match grant {
-        Grant::Password => Kind::Password,
-        Grant::Identity(_) => Kind::Identity,
-        Grant::Role => Kind::Role,
+    let kind_of = |grant: &Given| match grant {
+        Given::Password => Kind::Password,
+        Given::Identity(_) => Kind::Identity,
+        Given::Role => Kind::Role,
     };
     for (user, grants) in &rows {
         if grants.iter().any(|grant| kind_of(grant) == kind)

@@ -13,8 +13,8 @@ pub mod user;
 
 use self::ending::Ending;
 pub use self::id::{AccessId, AccessKind};
+use crate::accounts::grants::keys::session_row;
 use crate::accounts::grants::{Delegation, Source, Standing};
-use crate::accounts::sessions::row::SessionRow;
 use crate::engine::prelude::*;
 use crate::names;
 
@@ -85,7 +85,7 @@ impl Origin {
             Source::App(began) => (AccessKind::App, began),
             Source::Session(began) => (AccessKind::Session, began),
         };
-        let Some(session) = listed.map(|user| session(read, user, began)).transpose()?.flatten() else {
+        let Some(session) = listed.map(|user| session_row(read, user, began)).transpose()?.flatten() else {
             return Ok(Self::new(kind.name(), None));
         };
         let id = own::id_of_session(&session);
@@ -186,13 +186,6 @@ fn page(
         }
     }
     Ok(ListPage { items, next: None })
-}
-
-fn session<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, began: Revision) -> Result<Option<SessionRow>, Fatal> {
-    let found = read.row(at::UserSession { user, began })?;
-    found
-        .map(|row| read.require(at::Session { token: row.token }))
-        .transpose()
 }
 
 /// Returns the name of a room, unless it was deleted.

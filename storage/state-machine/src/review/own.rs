@@ -1,7 +1,7 @@
 //! Finds the sessions of a user, and what was made in their name.
 
-use super::{Access, AccessId, AccessKind as Kind, Ending, Found, Origin, SEARCHED_ROWS_MAX, room_name, session};
-use crate::accounts::grants::keys::RevokeKeyAndGrants;
+use super::{Access, AccessId, AccessKind as Kind, Ending, Found, Origin, SEARCHED_ROWS_MAX, room_name};
+use crate::accounts::grants::keys::{RevokeKeyAndGrants, session_row};
 use crate::accounts::grants::{self, Delegation, Grant};
 use crate::accounts::last_use::{self, Used, number_of_hash, number_of_text};
 use crate::accounts::mail::digests;
@@ -196,7 +196,10 @@ impl<V: View + ?Sized> Holder<'_, V> {
 
     /// Deliveries to a device are not recorded, so the use of its session stands for them.
     fn use_of(&self, began: Option<Revision>) -> Result<Option<u64>, Fatal> {
-        match began.map(|began| session(self.read, self.user, began)).transpose()? {
+        match began
+            .map(|began| session_row(self.read, self.user, began))
+            .transpose()?
+        {
             Some(Some(row)) => last_use_of(self.read, &row),
             _ => Ok(None),
         }

@@ -6,7 +6,7 @@ use super::own::Holder;
 use super::{Access, AccessKind as Kind, Ending, Origin, SEARCHED_ROWS_MAX};
 use crate::access::upgrades;
 use crate::accounts::factors::{self, Factor, RemoveFactor};
-use crate::accounts::grants::dismissal::{Grant as Given, handover};
+use crate::accounts::grants::dismissal::{Given, handover};
 use crate::accounts::grants::{self, Delegation, Grant};
 use crate::accounts::identities::{self, UnlinkIdentity};
 use crate::accounts::last_use::{self, Used, number_of_text};

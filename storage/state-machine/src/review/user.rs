@@ -36,6 +36,24 @@ const KINDS: [Kind; 19] = [
     Kind::LoginRoom,
 ];
 
+/// Returns the kind under which a user's list shows a delegation. So a new one cannot be left out by mistake.
+fn listed_as(kind: grants::Kind) -> Kind {
+    match kind {
+        grants::Kind::Hook => Kind::Hook,
+        grants::Kind::IncomingHook => Kind::IncomingHook,
+        grants::Kind::Consumer => Kind::Consumer,
+        grants::Kind::InviteLink => Kind::InviteLink,
+        // The link of a file is not stored, and ends with its session.
+        grants::Kind::Session | grants::Kind::FileLink => Kind::Session,
+        grants::Kind::Key => Kind::Key,
+        grants::Kind::Device => Kind::Device,
+        grants::Kind::Pusher => Kind::Pusher,
+        grants::Kind::Scheduled => Kind::Scheduled,
+        grants::Kind::Digest => Kind::Digest,
+        grants::Kind::LoginRoom => Kind::LoginRoom,
+    }
+}
+
 /// Names the user of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Whose {
@@ -85,6 +103,7 @@ impl TypedQuery for ListAccess {
             }
         };
         check_version(read)?;
+        debug_assert!(grants::Kind::ALL.iter().all(|kind| KINDS.contains(&listed_as(*kind))));
         let current = who.session.map(|(_, began)| began);
         let holder = Holder { read, user, current };
         Ok(UserAccess {

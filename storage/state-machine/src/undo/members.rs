@@ -3,6 +3,7 @@
 
 use crate::access::levels;
 use crate::access::stays::{Bound, History};
+use crate::chat::history::hidden;
 use crate::chat::members;
 use crate::chat::receipts::ReadState;
 use crate::deletion::rooms;
@@ -118,7 +119,7 @@ pub(super) fn continue_room<V: View>(context: &mut Context<'_, V>, room: RoomId)
         task.next = user.0 + 1;
         task.had_owner |= retained.member.role == Role::Owner;
         match active_account(context, user)? {
-            Some(_) if needs_owner(context, room, &retained)? => cancel_return(context, room, user)?,
+            Some(_) if must_be_added(context, room, &retained)? => cancel_return(context, room, user)?,
             Some(account) => drop(restore(context, (room, &row.name), &account, retained)?),
             None => leave(context, room, user)?,
         }
@@ -160,7 +161,7 @@ pub(super) fn continue_user<V: View>(context: &mut Context<'_, V>, user: UserId)
     for (key, value) in &rows {
         let room = at::RetainedUserRoom::decode(key)?.room;
         let retained = context.read().row(at::RetainedMember { room, user })?;
-        let stays_out = retained.map_or(Ok(false), |retained| needs_owner(context, room, &retained))?;
+        let stays_out = retained.map_or(Ok(false), |retained| must_be_added(context, room, &retained))?;
         context.delete_invisible(at::RetainedUserRoom { user, room });
         let Some(retained) = retained else {
             continue;
@@ -205,7 +206,7 @@ pub(crate) fn restore_now<V: View>(
     }
     if let Some(retained) = context.read().row(at::RetainedMember { room, user })? {
         let account = context.read().user(user)?;
-        match needs_owner(context, room, &retained)? {
+        match must_be_added(context, room, &retained)? {
             true => cancel_return(context, room, user)?,
             false => drop(restore(context, (room, name), &account, retained)?),
         }
@@ -215,13 +216,10 @@ pub(crate) fn restore_now<V: View>(
 }
 
 /// Returns whether an undeleted user stays out of a room until somebody adds them again. Under `strict_grants` that holds
-/// for a closed group whose members have written since they saw the user leave, if it has an owner who can decide.
-fn needs_owner<V: View>(context: &Context<'_, V>, room: RoomId, retained: &RetainedMemberRow) -> Result<bool, Fatal> {
+/// for a closed group whose members have written since they saw the user leave.
+fn must_be_added<V: View>(context: &Context<'_, V>, room: RoomId, retained: &RetainedMemberRow) -> Result<bool, Fatal> {
     let (read, user) = (context.read(), retained.member.user);
-    if context.version < SANCTIONS
-        || read.row(at::RetainedUserRoom { user, room })?.is_none()
-        || !policy::current(&read)?.strict_grants.0
-    {
+    if context.version < SANCTIONS || read.row(at::RetainedUserRoom { user, room })?.is_none() {
         return Ok(false);
     }
     let (found, tail) = match (read.row(at::Room { room })?, read.row(at::RetainedRoom { room })?) {
@@ -229,11 +227,21 @@ fn needs_owner<V: View>(context: &Context<'_, V>, room: RoomId, retained: &Retai
         (None, Some(row)) => (row.named, row.tail),
         (None, None) => return Ok(false),
     };
-    let is_closed = found.kind == RoomKind::Group && !found.is_open() && !found.is_direct();
-    // The owners of a room that is coming back may not have returned yet.
-    let has_owner = tail.owners > 0 || read.row(at::RoomTask { room })?.is_some();
+    Ok(found.kind == RoomKind::Group && !found.is_open() && has_missed(context, room, &tail, retained.since)?)
+}
+
+/// Returns whether the room has messages that `strict_grants` keeps from a member who was deleted at the revision.
+fn has_missed<V: View>(
+    context: &Context<'_, V>,
+    room: RoomId,
+    tail: &RoomTailRow,
+    since: Revision,
+) -> Result<bool, Fatal> {
+    if context.version < SANCTIONS || !policy::current(&context.read())?.strict_grants.0 {
+        return Ok(false);
+    }
     let last = context.message_unrestricted(room, tail.last_seq)?;
-    Ok(is_closed && has_owner && last.is_some_and(|last| last.head.created_rev > retained.since))
+    Ok(last.is_some_and(|last| last.head.created_rev > since))
 }
 
 /// Makes the end of a retained user's membership final.
@@ -286,6 +294,11 @@ fn restore<V: View>(
     if account.lost_name_rev.0 > since {
         members::delete_mentions(context, room, user)?;
     }
+    // Nobody can add a member to a direct room, so the user returns without what they have missed.
+    if found.kind == RoomKind::Direct && has_missed(context, room, &tail, since)? {
+        hidden::hide_since(context, (name, found), user, since)?;
+        (member.joined_seq, member.read.0, member.read_count) = (tail.last_seq, tail.last_seq, tail.count);
+    }
     let is_hidden = Since(member.is_hidden.0 && found.has_hidden.0);
     member.first_joined_rev = Since(Some(member.member_since()));
     (member.joined_rev, member.is_hidden) = (Since(context.rev), is_hidden);
@@ -305,7 +318,7 @@ fn restore<V: View>(
         true => Touched::Retained { room, seq: Seq(0) },
         false => Touched::Joined { room, user },
     });
-    // The deletion of a user has ended their stay. It goes on as if they had never left.
+    // The deletion of a user has ended their last stay. It goes on as if they had never left.
     if let Some(history) = History::stored(&context.read(), user, room)? {
         history.until(Bound::END).store(context, user, room);
     }

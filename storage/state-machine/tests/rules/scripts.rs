@@ -103,12 +103,12 @@ scripts! {
     journal
     keeping
     lock_replays
-    listed_rooms encrypted_rooms random_ids
+    listed_rooms encrypted_rooms clear_text random_ids
     locks
     look_alikes
     matrix_audit matrix_devices matrix_enable matrix_erasure matrix_hidden_changes matrix_rooms matrix_services
     matrix_ended
-    matrix_knocks matrix_upgrades
+    matrix_bans matrix_knocks matrix_upgrades
     members
     names
     news
@@ -126,7 +126,7 @@ scripts! {
     records
     room_reports
     rooms
-    sanctions sanctions_deleted shown_texts undo_strict
+    sanctions sanctions_deleted shown_texts undo_direct undo_strict
     sending
     services
     session_tokens

@@ -46,6 +46,9 @@ pub struct Policy {
     /// absent, only the texts of e-mails end, after 7 days.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login_vouches_s: Option<u64>,
+    /// Whether an encrypted room refuses every message that is not encrypted, also from bots, hooks and Matrix clients.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub refuse_clear_text: bool,
     /// The issuers whose new users become guests.
     #[schemars(with = "Vec<schema::Issuer>")]
     pub guest_issuers: Vec<String>,

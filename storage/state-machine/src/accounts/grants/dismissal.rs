@@ -23,15 +23,16 @@ const USERS_PER_STEP_MAX: usize = 1000;
 /// The maximum number of users who lose grants in one step. Each may have a hundred sessions to end.
 const REVOKED_PER_STEP_MAX: usize = 10;
 
+/// What an admin can set for another user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) enum Grant {
+pub(crate) enum Given {
     Password,
     Role,
     /// The hash of the identity.
     Identity(TokenHash),
 }
 
-impl Grant {
+impl Given {
     pub(crate) fn of(identity: &Identity) -> Self {
         Self::Identity(TokenHash(Blake2b256::digest(identity.name()).into()))
     }
@@ -39,7 +40,7 @@ impl Grant {
 
 /// A user's grants, each with its admin. It is never empty.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
-pub(crate) struct GrantsRow(Vec<(Grant, UserId)>);
+pub(crate) struct GrantsRow(Vec<(Given, UserId)>);
 
 /// The first user whose grants the sweep has not read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -49,7 +50,7 @@ pub(crate) struct GrantSweepRow(UserId);
 pub(crate) fn record<V: View>(
     context: &mut Context<'_, V>,
     user: UserId,
-    grant: Grant,
+    grant: Given,
     is_set: bool,
 ) -> Result<(), Fatal> {
     if context.version < ENDING_GRANTS {
@@ -124,21 +125,21 @@ pub(crate) fn continue_sweep<V: View>(context: &mut Context<'_, V>) -> Result<()
         .try_for_each(|(user, ended)| revoke(context, *user, ended))
 }
 
-fn revoke<V: View>(context: &mut Context<'_, V>, user: UserId, ended: &[Grant]) -> Result<(), Stop> {
+fn revoke<V: View>(context: &mut Context<'_, V>, user: UserId, ended: &[Given]) -> Result<(), Stop> {
     context.next_revision();
     for identity in identities::identities_of(context.state, context.space, user)? {
-        if ended.contains(&Grant::of(&identity)) {
+        if ended.contains(&Given::of(&identity)) {
             identities::unlink(context, user, &identity)?;
             sessions::end_all(context, user, KeepSession::None)?;
         }
     }
     let update = UpdateUser {
         user: context.read().user(user)?.name,
-        password_hash: match ended.contains(&Grant::Password) {
+        password_hash: match ended.contains(&Given::Password) {
             true => Patch::Remove,
             false => Patch::Keep,
         },
-        role: Since(ended.contains(&Grant::Role).then_some(UserRole::User)),
+        role: Since(ended.contains(&Given::Role).then_some(UserRole::User)),
         ..UpdateUser::default()
     };
     users::update(context, update, None, None).map(drop)

@@ -113,7 +113,7 @@ pub(super) fn stands<V: View + ?Sized>(
     })
 }
 
-pub(super) fn session_row<V: View + ?Sized>(
+pub(crate) fn session_row<V: View + ?Sized>(
     read: &Reader<'_, V>,
     user: UserId,
     began: Revision,

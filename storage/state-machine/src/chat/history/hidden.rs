@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use crate::access::event_ids::Point;
 use crate::access::stays::{Bound, History, QUICK_MEMBERS_MAX};
-use crate::chat::history::visibility::may_hide;
+use crate::chat::history::visibility::{bound_at, may_hide};
 use crate::chat::posting::UpdatePosting;
 use crate::chat::rooms;
 use crate::engine::prelude::*;
@@ -97,6 +97,26 @@ pub(crate) fn begin_stay<V: View>(
     } else if has_stays(context, found) {
         context.delete_invisible(at::Stays { room: found.room, user });
     }
+    Ok(())
+}
+
+/// Hides from a member of a direct room what was sent after the revision and until now. The room then hides its history
+/// for good, which changes nothing for the other member.
+pub(crate) fn hide_since<V: View>(
+    context: &mut Context<'_, V>,
+    (name, mut found): (&str, RoomNameRow),
+    user: UserId,
+    since: Revision,
+) -> Result<(), Fatal> {
+    let (read, room) = (context.read(), found.room);
+    let (mut row, tail) = (read.room(room)?, read.tail(room)?);
+    let end = bound_at(&read, room, &tail, Point::after(since))?;
+    let start = Bound::after_messages(Point::before(context.rev), &tail);
+    let earlier = History::of_member(&read, user, room)?.until(end);
+    earlier.with(start..Bound::END).store(context, user, room);
+    (row.hides_history, found.hides_history) = (Since(true), Since(true));
+    context.put(at::Room { room }, &row);
+    context.put(at::RoomName { name }, &found);
     Ok(())
 }
 

@@ -1,6 +1,7 @@
 //! Keeps the clear text of writers who do not know of a room's encryption out of that room.
 //!
-//! A plain send is accepted, because programs rely on that, and can see that the room is encrypted.
+//! A plain send is accepted, because programs rely on that, and can see that the room is encrypted. The policy's
+//! `refuse_clear_text` refuses it too.
 
 use super::SendMessages;
 use super::scheduled::PutScheduled;
@@ -139,7 +140,16 @@ impl Idempotent for IfUnencrypted {
     }
 }
 
-/// Refuses a change through `/v1` of an encrypted message, and of one that was still streaming when the encryption began.
+/// Refuses an unencrypted text if the policy keeps it out of the room.
+pub(crate) fn check<V: View + ?Sized>(read: &Reader<'_, V>, found: &RoomNameRow) -> Result<(), Stop> {
+    match found.is_matrix.0 && encryption::refuses_clear_text(read, found.room)? {
+        true => Err(ChatRefusal::ClearText.into()),
+        false => Ok(()),
+    }
+}
+
+/// Like [`check`], for a change through `/v1`. Under any policy, it refuses to change an encrypted message, and one that
+/// was still streaming when the encryption began.
 pub(crate) fn check_change<V: View + ?Sized>(
     read: &Reader<'_, V>,
     found: &RoomNameRow,
@@ -153,5 +163,5 @@ pub(crate) fn check_change<V: View + ?Sized>(
     {
         return Err(ChatRefusal::Encrypted.into());
     }
-    Ok(())
+    check(read, found)
 }

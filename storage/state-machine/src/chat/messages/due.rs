@@ -176,7 +176,7 @@ fn prepare<V: View + ?Sized>(
     let (Some(writer), Some(room)) = (read.name_of(key.user)?, read.row(at::Room { room: row.room })?) else {
         return Ok(Err(Failure::NoAccess));
     };
-    if !row.knows_encryption.0 && encryption::is_encrypted(read, row.room)? {
+    if encryption::shuts_out(read, row.room, row.knows_encryption.0)? {
         return Ok(Err(Failure::Encrypted));
     }
     let mut members = Vec::new();

@@ -179,6 +179,7 @@ impl Rules for PutScheduled {
         let found = read.accessible_room(who, &self.room)?;
         read.check_may_delegate(who)?;
         posting::check_message(&read, who, &found)?;
+        super::clear_text::check(&read, &found)?;
         mentions::check_mention_room(context, &self.room, &found, std::iter::once(&draft.mentions))?;
         let (room, key) = (found.room, at::Scheduled { user, name });
         context.check_conditions(read.row(key)?.map(|row| row.rev))?;

@@ -3,8 +3,11 @@
 //! The policy can extend that to bans. The others then see a banned member leave.
 //!
 //! A sync cannot withdraw an event or add an earlier one. So a later role in the room must not change which events show.
+//!
+//! A Matrix room shows its invitations to all members. Its bans go by the present power levels instead, because a new
+//! moderator must find the earlier bans in a Matrix client to lift them.
 
-use super::RoomView;
+use super::{RoomView, read_once};
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::{MEMBER, POWER_LEVELS};
 use crate::access::history::Membership;
@@ -27,7 +30,7 @@ fn membership(event: &TimelineRow) -> Option<Membership> {
 impl RoomView<'_> {
     /// Returns whether the event is an invitation or a ban, or the end of one, that the caller must not learn of.
     pub(super) fn hides(&self, point: Point, event: &TimelineRow) -> Result<bool, Fatal> {
-        let is_ban = match self.guarded_membership(event) {
+        let is_ban = match self.guarded_membership(event)? {
             Some(Membership::Invite) => return self.is_for_moderators(point, event),
             Some(Membership::Ban) if self.is_for_moderators(point, event)? => true,
             Some(Membership::Leave) => false,
@@ -47,19 +50,45 @@ impl RoomView<'_> {
 
     /// Returns whether only moderators get the event's content, and the caller was none at its time.
     pub(super) fn is_for_moderators(&self, point: Point, event: &TimelineRow) -> Result<bool, Fatal> {
-        let is_private = match self.guarded_membership(event) {
+        let is_private = match self.guarded_membership(event)? {
+            membership if !self.row.is_native => return Ok(membership == Some(Membership::Ban)),
             Some(Membership::Invite) => true,
-            Some(Membership::Ban) => bans::are_private(&self.snapshot.read)?,
+            Some(Membership::Ban) => bans::are_private(&self.snapshot.read, false)?,
             _ => false,
         };
         Ok(is_private && self.role_at(point)? == Role::Member)
     }
 
     /// Returns the membership that the event sets, if these rules apply to the event and the caller.
-    fn guarded_membership(&self, event: &TimelineRow) -> Option<Membership> {
+    fn guarded_membership(&self, event: &TimelineRow) -> Result<Option<Membership>, Fatal> {
         let who = &self.snapshot.who;
         let is_about_other = event.kind == MEMBER && event.subject().is_some_and(|user| user != who.id);
-        (self.row.is_native && is_about_other && !who.is_admin()).then(|| membership(event))?
+        // Most member events of a Matrix room are no ban and end none, and so need neither a read nor parsing.
+        let may_be_guarded = || {
+            ["\"ban\"", "\"leave\""]
+                .iter()
+                .any(|word| event.inline_content().contains(word))
+        };
+        let is_guarded = is_about_other
+            && !who.is_admin()
+            && (self.row.is_native || may_be_guarded() && self.hides_bans_by_level()?);
+        Ok(is_guarded.then(|| membership(event)).flatten())
+    }
+
+    /// Returns whether the caller may not learn of the bans of this Matrix room. A view decides that once.
+    fn hides_bans_by_level(&self) -> Result<bool, Fatal> {
+        let (read, who) = (&self.snapshot.read, &self.snapshot.who);
+        read_once(&self.hides_bans, (), || {
+            if !bans::are_private(read, true)? {
+                return Ok(false);
+            }
+            let name = &read.room(self.id)?.name;
+            // A power level outlives the membership.
+            Ok(
+                self.history.has_ended()
+                    || bans::are_hidden_by_level(read, who, &read.require(at::RoomName { name })?)?,
+            )
+        })
     }
 
     /// Returns the role that the caller had at a point. A view reads each event of the power levels at most once.

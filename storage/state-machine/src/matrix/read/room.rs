@@ -19,10 +19,10 @@ use crate::access::content::ContentReader;
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, MEMBER, NAME, TOPIC};
 use crate::access::history::{MatrixRoomRow, Membership};
-use crate::access::listing;
-use crate::access::room_state::state_event;
+use crate::access::room_state::{parse, state_event};
 use crate::access::rooms::takes_knocks;
 use crate::access::stays::History;
+use crate::access::{bans, listing};
 use crate::accounts::blocks;
 use crate::chat::history::visibility::of_outsider;
 use crate::engine::prelude::*;
@@ -56,6 +56,8 @@ pub struct RoomView<'a> {
     pub(super) main_read: Cell<Option<Point>>,
     /// The caller's membership in `/v1`, once that has been read.
     pub(super) native_member: Cell<Option<((), Option<MemberRow>)>>,
+    /// Whether the caller may not learn of a Matrix room's bans, once that is known.
+    pub(super) hides_bans: Cell<Option<((), bool)>>,
 }
 
 /// The caller's relation to a room. The deletion of a room counts as a leave.
@@ -155,7 +157,10 @@ impl Snapshot<'_> {
         for (kind, key) in kinds.into_iter().chain([(MEMBER, inviter.as_str())]) {
             let mut next = state_event(&self.read, room, kind, key)?.filter(|(point, _)| *point != own.event);
             while let Some((point, row)) = next.take() {
-                if sees_changes || point < own.event {
+                // The inviter may have been banned since.
+                let is_ban = kind == MEMBER && parse(row.inline_content())["membership"] == Membership::Ban.word();
+                let is_private = is_ban && bans::are_private(&self.read, true)?;
+                if (sees_changes || point < own.event) && !is_private {
                     events.push(self.inline_event(room, point, row)?);
                 } else if let Some(point) = row.previous {
                     next = Some((point, self.read.unrestricted().require(at::Timeline { room, point })?));
@@ -236,6 +241,7 @@ impl<'a> RoomView<'a> {
             latest_from: Cell::default(),
             main_read: Cell::default(),
             native_member: Cell::default(),
+            hides_bans: Cell::default(),
         })
     }
 

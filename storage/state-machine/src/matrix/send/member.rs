@@ -44,9 +44,11 @@ pub(super) fn put<V: View>(
         false => NativeRoom::joined(&read, who, room)?,
     };
     // The later refusals tell whether the user is banned.
-    if !is_self && !found.is_matrix.0 && bans::are_private(&read)? {
+    if !is_self && !found.is_matrix.0 && bans::are_private(&read, false)? {
         MatrixRefusal::LevelTooLow.unless(read.role(who, room)? != Some(Role::Member))?;
     }
+    // A member of a Matrix room may kick without the right to ban. For them, a banned user has only left.
+    let hides_ban = !is_self && wanted == Leave && bans::are_hidden_by_level(&read, who, &found)?;
     if target.is_none()
         && matches!(wanted, Ban | Leave)
         && let Some(id) = users::find(&read, user_id)?
@@ -55,7 +57,7 @@ pub(super) fn put<V: View>(
     {
         let was_banned = read
             .row(at::MatrixMember { user: id, room })?
-            .is_some_and(|row| row.membership == Ban);
+            .is_some_and(|row| row.membership == Ban && !hides_ban);
         MatrixRefusal::WrongBan.unless(expects_ban.is_none_or(|expected| expected == was_banned))?;
         MatrixRefusal::WrongMembership.unless(wanted == Ban || was_banned)?;
         return ban_deleted(context, NativeRoom { name, found }, deleted, wanted, content);
@@ -74,6 +76,7 @@ pub(super) fn put<V: View>(
     undo::members::restore_now(context, (room, &name), id)?;
     let before = context.read().row(at::MatrixMember { user: id, room })?;
     let was = before.map_or(Leave, |row| row.membership);
+    let was = if was == Ban && hides_ban { Leave } else { was };
     let wrong_ban = match context.version >= MATRIX_ROOMS {
         true => MatrixRefusal::WrongBan,
         false => MatrixRefusal::WrongMembership,

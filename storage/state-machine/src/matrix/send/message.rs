@@ -13,7 +13,7 @@ use crate::accounts::blocks;
 use crate::chat::edits::{self, UpdateMessage};
 use crate::chat::files;
 use crate::chat::mentions::INBOX;
-use crate::chat::messages::{NewMessage, SendMessages, formatting};
+use crate::chat::messages::{NewMessage, SendMessages, clear_text, formatting};
 use crate::chat::reactions::{self, React};
 use crate::engine::apply::Response;
 use crate::engine::file_id::FileId;
@@ -86,6 +86,9 @@ pub(super) fn send<V: View>(
     let power = Power::of(&read, &context.caller, &room.found)?;
     MatrixRefusal::LevelTooLow.unless(power.may_send(&read, kind)?)?;
     blocks::check_direct(&read, &context.caller, &room.found)?;
+    if kind != ENCRYPTED && MESSAGES.contains(&kind) {
+        clear_text::check(&read, &room.found)?;
+    }
     if let Some(text) = event
         .text
         .as_deref()

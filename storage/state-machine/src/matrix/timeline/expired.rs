@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use super::words::is_marked_as_ended;
 use super::{STATE_OVERHEAD_BYTES, Timeline};
+use crate::access::bans;
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::{MEMBER, POWER_LEVELS, SPACE_CHILD};
 use crate::access::history::Membership;
@@ -128,6 +129,8 @@ pub(crate) fn remove<V: View>(
         // In a native room, not all members may learn who was invited or banned.
         if index == 0 && timeline.row.is_native {
             must_be_told &= !matches!(membership(&earlier), Some(Membership::Invite | Membership::Ban));
+        } else if index == 0 && membership(&earlier) == Some(Membership::Ban) {
+            must_be_told &= !bans::are_private(&timeline.context.read(), true)?;
         }
         timeline.delete_event(point, &earlier)?;
         event.previous = earlier.previous;

@@ -56,6 +56,11 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
             ..unchanged_policy()
         }
         .into(),
+        "refuse-clear-text" => UpdateWholePolicy {
+            refuse_clear_text: Some(word(part) == "true"),
+            ..unchanged_policy()
+        }
+        .into(),
         "delete-user" => Command::DeleteUser(DeleteUser { user: word(part) }),
         "continue-cleanup" => ContinueCleanup::default().into(),
         "sign-in" => Command::CreateSession(CreateSession {
@@ -217,6 +222,7 @@ fn unchanged_policy() -> UpdateWholePolicy {
         },
         self_erasure: None,
         login_vouches_s: None,
+        refuse_clear_text: None,
     }
 }
 

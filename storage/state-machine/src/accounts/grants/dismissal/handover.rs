@@ -2,7 +2,7 @@
 
 use std::collections::btree_map::{BTreeMap, Entry};
 
-use super::{Grant, GrantsRow};
+use super::{Given, GrantsRow};
 use crate::accounts::grants::GRANTS;
 use crate::accounts::in_person;
 use crate::engine::prelude::*;
@@ -57,7 +57,7 @@ impl Rules for TakeOver {
         PrivilegedAction::RemoveUsers.only_if(context.caller.is_admin())?;
         // The caller's own role must not come to depend on itself. Otherwise it would outlive the dismissal of the admin
         // who appointed the one that leaves. So those from whom the caller has the role move up to that admin.
-        let (chain, above) = (chain_of(&read, caller)?, admin_of(&read, admin, Grant::Role)?);
+        let (chain, above) = (chain_of(&read, caller)?, admin_of(&read, admin, Given::Role)?);
         if self.users.iter().any(|user| chain.contains(user)) {
             in_person::check(context)?;
         }
@@ -67,7 +67,7 @@ impl Rules for TakeOver {
             let before = context.read().row(key)?.unwrap_or_default();
             let heir = if chain.contains(&user) { above } else { Some(caller) };
             let heir = heir.filter(|heir| ![UserId::ROOT, user].contains(heir));
-            let moved = |&(grant, by): &(Grant, UserId)| Some((grant, if by == admin { heir? } else { by }));
+            let moved = |&(grant, by): &(Given, UserId)| Some((grant, if by == admin { heir? } else { by }));
             let row = GrantsRow(before.0.iter().filter_map(moved).collect());
             match row.0.is_empty() {
                 _ if row == before => continue,
@@ -84,7 +84,7 @@ impl Rules for TakeOver {
 fn chain_of<V: View + ?Sized>(read: &Reader<'_, V>, mut user: UserId) -> Result<Vec<UserId>, Fatal> {
     let mut chain = vec![user];
     while chain.len() < CHAIN_MAX
-        && let Some(admin) = admin_of(read, user, Grant::Role)?.filter(|admin| !chain.contains(admin))
+        && let Some(admin) = admin_of(read, user, Given::Role)?.filter(|admin| !chain.contains(admin))
     {
         chain.push(admin);
         user = admin;
@@ -96,7 +96,7 @@ fn chain_of<V: View + ?Sized>(read: &Reader<'_, V>, mut user: UserId) -> Result<
 pub(crate) fn admin_of<V: View + ?Sized>(
     read: &Reader<'_, V>,
     user: UserId,
-    grant: Grant,
+    grant: Given,
 ) -> Result<Option<UserId>, Fatal> {
     let GrantsRow(grants) = read.row(at::Grants { user })?.unwrap_or_default();
     Ok(grants.into_iter().find(|it| it.0 == grant).map(|(_, admin)| admin))
@@ -109,7 +109,7 @@ pub(crate) fn set_by<V: View + ?Sized>(
     admin: UserId,
     first: UserId,
     limit: usize,
-) -> Result<Vec<(UserId, Vec<Grant>)>, Fatal> {
+) -> Result<Vec<(UserId, Vec<Given>)>, Fatal> {
     let [from, to] = [first, UserId(u64::MAX)].map(|user| at::Grants { user });
     let (mut depends, mut found) = (BTreeMap::new(), Vec::new());
     for (at::Grants { user }, GrantsRow(grants)) in read.rows(from..to, false, limit)? {

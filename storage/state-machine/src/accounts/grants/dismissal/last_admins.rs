@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Grant, GrantsRow};
+use super::{Given, GrantsRow};
 use crate::accounts::grants::{account, is_valid};
 use crate::engine::prelude::*;
 
@@ -28,7 +28,7 @@ impl Remaining {
             let (mut by, mut is_untouched) = (None, true);
             for (grant, admin) in grants {
                 is_untouched &= is_valid(read, Since(Some(admin)))?;
-                if grant == Grant::Role {
+                if grant == Given::Role {
                     by = Some(admin);
                 }
             }
@@ -48,8 +48,8 @@ impl Remaining {
     }
 
     /// Returns whether another admin can still sign in after an admin has lost these grants.
-    pub(super) fn can_do_without(&self, ended: &[Grant]) -> bool {
+    pub(super) fn can_do_without(&self, ended: &[Given]) -> bool {
         // Two admins must not each lose their password because the other still has one.
-        self.is_untouched || (self.exists && ended.contains(&Grant::Role))
+        self.is_untouched || (self.exists && ended.contains(&Given::Role))
     }
 }
