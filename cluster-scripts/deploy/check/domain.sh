@@ -16,7 +16,6 @@ says() {
     echo "$said"
     [[ $said == *"$1"* ]] || die "${*:2} did not say: $1"
 }
-fails() { ! "$@"; }
 fetch() { "${outside[@]}" curl -sSf --max-time 5 "$@"; }
 # get N PATH [OPTION…]: asks machine N under the public name, and trusts only Pebble's root.
 get() { fetch --cacert "$dir/root.crt" --resolve "$DOMAIN:443:10.0.0.$1" "https://$DOMAIN$2" "${@:3}"; }

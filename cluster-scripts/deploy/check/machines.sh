@@ -162,6 +162,14 @@ attempt() { "$@" >"$dir/attempt" 2>&1; }
 # expect WHAT COMMAND…: the command must succeed. refuse WHAT COMMAND…: the command must fail.
 expect() { "${@:2}" || die "expected, but not true: $1"; }
 refuse() { if "${@:2}"; then die "true, but should not be: $1"; fi; }
+fails() { ! "$@"; }
+# prints PATTERN COMMAND…: succeeds if the command succeeds and a line of its output matches. Otherwise shows the output.
+prints() {
+    local said
+    if said=$("${@:2}" 2>&1) && grep -E -- "$1" <<<"$said"; then return; fi
+    echo "$said" >&2
+    return 1
+}
 is_active() { inside "$1" systemctl --quiet is-active quorate; }
 status_of() { inside "$1" systemctl show --value --property StatusText quorate; }
 main_pid() { inside "$1" systemctl show --value --property MainPID quorate; }

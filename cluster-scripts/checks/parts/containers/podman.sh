@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # A Podman for checks/containers alone. It has its own processes, mounts and network, and stores everything in $dir.
-# It shares its parent cgroup with any other Podman, and leaves the empty mount point /var/lib/containers.
+# It shares its parent cgroup with any other Podman.
 # Source this file after machines.sh.
 
 # Podman keeps the cgroups of all containers below this one.
@@ -8,6 +8,8 @@ CGROUP_PARENT=libpod_parent
 host_init=''
 had_parent=false
 if [[ -e /sys/fs/cgroup/$CGROUP_PARENT || -e /sys/fs/cgroup/pids/$CGROUP_PARENT ]]; then had_parent=true; fi
+had_mount_point=false
+if [[ -e /var/lib/containers ]]; then had_mount_point=true; fi
 
 not_run() {
     echo "NOT RUN: $1" >&2
@@ -91,9 +93,12 @@ start_podman() {
 # The end of the first process ends all others, and with them the mounts and the network.
 stop_podman() {
     local container group
+    if [[ -n $host_init ]]; then
+        kill -KILL "$host_init" 2>/dev/null || true
+        wait
+    fi
+    $had_mount_point || rmdir /var/lib/containers 2>/dev/null || true
     [[ -n $host_init ]] || return 0
-    kill -KILL "$host_init" 2>/dev/null || true
-    wait
     for group in /sys/fs/cgroup/{,*/}"$CGROUP_PARENT"; do
         for container in "$dir"/lib/storage/overlay-containers/*; do rmdir -- "$group/libpod-${container##*/}" || true; done
         $had_parent || rmdir -- "$group/conmon" "$group" || true
