@@ -6,6 +6,7 @@ use clap::{Args, Subcommand};
 use quorate_client::Client;
 use quorate_client::wire::Deletion;
 use quorate_names::duration;
+use quorate_state_machine::engine::version::too_low;
 use serde_json::json;
 
 use crate::chat::history::time;
@@ -60,7 +61,7 @@ pub(crate) async fn warn_if_unsupported(client: &Client, output: &Output) -> boo
     };
     let version = cluster.version;
     if version < UNDO_VERSION {
-        let why = format!("undo needs cluster version {UNDO_VERSION}, and the cluster is at version {version}");
+        let why = too_low("undo", UNDO_VERSION, version);
         output.warn("no_undo", &format!("deletions are final: {why}"));
     }
     version < UNDO_VERSION
@@ -112,7 +113,8 @@ async fn list(client: &Client, output: &Output) -> Result<(), Failure> {
     })
 }
 
-async fn all(client: &Client) -> Result<Vec<Deletion>, Failure> {
+/// Returns the deletions that can still be undone.
+pub async fn all(client: &Client) -> Result<Vec<Deletion>, Failure> {
     let page = async |limit, cursor: Option<String>| {
         let page = client.deletions(limit, cursor.as_deref()).await?;
         Ok((page.deletions, page.next_cursor))

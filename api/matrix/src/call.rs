@@ -24,7 +24,7 @@ use quorate_service::error::{Error as ServiceError, Kind};
 use quorate_service::replica::Level;
 use quorate_state_machine::engine::apply::Response as Done;
 use quorate_state_machine::engine::rejection::Stop;
-use quorate_state_machine::engine::version::GetVersion;
+use quorate_state_machine::engine::version::{GetVersion, HOW_TO_RAISE};
 use quorate_state_machine::matrix::{EventId, Point, ReadMatrix, Snapshot, ids};
 use quorate_state_machine::policy::Rights;
 use quorate_state_machine::{Caller, Command, Conditions, Idempotency, RoomId, TypedCommand, TypedQuery};
@@ -383,7 +383,8 @@ impl Call<'_> {
         // An upgrade can be held for days, so it must not look like an outage.
         let needed = command.traits().since;
         if needed > FIRST_VERSION && !self.has_version(needed).await? {
-            return Err(ServiceError::new(Kind::NoRoute, format!("this needs cluster version {needed}")).into());
+            let why = format!("this needs cluster version {needed}: {HOW_TO_RAISE}");
+            return Err(ServiceError::new(Kind::NoRoute, why).into());
         }
         let has_transaction = matches!(&command, Command::SendEvent(event) if event.transaction_id.is_some());
         let proxy_key = self

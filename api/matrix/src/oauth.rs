@@ -12,7 +12,7 @@ use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use http::{HeaderValue, StatusCode, header};
 use quorate_service::error::Cause;
 use quorate_service::replica::Level;
-use quorate_state_machine::engine::version::GetVersion;
+use quorate_state_machine::engine::version::{GetVersion, HOW_TO_RAISE};
 use quorate_state_machine::matrix::{Approve, OAUTH};
 use reqwest::Url;
 use serde::Serialize;
@@ -27,7 +27,9 @@ const GRANT_TYPES: [&str; 2] = ["authorization_code", "refresh_token"];
 pub(crate) async fn metadata(call: &Call<'_>) -> Reply {
     let issuer = issuer(call)?;
     if call.query(call.anonymous(), Level::Local, GetVersion::default).await? < OAUTH {
-        return Err(not_offered("OAuth needs cluster version 6"));
+        return Err(not_offered(&format!(
+            "OAuth needs cluster version {OAUTH}: {HOW_TO_RAISE}"
+        )));
     }
     reply(json!({
         "issuer": issuer,

@@ -8,7 +8,7 @@ use prometheus::TextEncoder;
 use quorate_cli::cluster::doctor::{Node, diagnose};
 use quorate_client::wire::Finding;
 use quorate_service::replica::{AdminError, Replica};
-use quorate_state_machine::engine::version::DOCTOR;
+use quorate_state_machine::engine::version::{DOCTOR, too_low};
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 
@@ -37,7 +37,7 @@ impl<S: StateStore> Status<S> {
     ) -> Result<Vec<Finding>, AdminError> {
         // An older build could not decode the request.
         if self.consensus.version() < DOCTOR {
-            let why = format!("this needs cluster version {DOCTOR}: finish the upgrade, or run `quorate doctor`");
+            let why = too_low("this", DOCTOR, self.consensus.version()) + ". Until then, use `quorate doctor`";
             return Err(AdminError::Conflict(why));
         }
         let within = REPLY_TIMEOUT.min(deadline.saturating_duration_since(Instant::now()));

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_service::replica::ReplicaError;
+use quorate_state_machine::engine::version::HOW_TO_RAISE;
 use quorate_storage::state::StateStore;
 use serde::de::IgnoredAny;
 use tokio::time::Instant;
@@ -91,10 +92,13 @@ impl<S: StateStore> Consensus<S> {
         if version >= needed {
             return Ok(());
         }
-        let holding = describe_blockers(needed, &builds(&self.poll_members().await));
+        let builds = builds(&self.poll_members().await);
+        let holding = describe_blockers(needed, &builds);
+        let needs_operator = self.is_upgrade_held() || builds.values().flatten().any(|build| build.max < needed);
         let why = match holding.is_empty() {
-            true if self.is_upgrade_held() => format!("held back by {HOLD}"),
+            true if needs_operator => format!("held back by {HOLD}"),
             true => "the version is being raised, so try again".to_owned(),
+            false if needs_operator => format!("held back by {holding}; {HOW_TO_RAISE}"),
             false => format!("held back by {holding}"),
         };
         Err(format!(

@@ -7,6 +7,7 @@ use futures::future::{BoxFuture, join_all};
 use quorate_client::wire::{ClusterSetting, ClusterSettings, SettingOverride};
 use quorate_service::settings::node::{Comparison, NodeSettings, Prepared};
 use quorate_state_machine::Revision;
+use quorate_state_machine::engine::version::too_low;
 use quorate_state_machine::settings::{Changes, SETTINGS, Values};
 use quorate_storage::state::StateStore;
 use sha2::{Digest, Sha256};
@@ -112,7 +113,7 @@ impl<S: StateStore> NodeSettings for Settings<S> {
     fn compare(&self, deadline: Instant) -> BoxFuture<'_, Result<Comparison, String>> {
         Box::pin(async move {
             if self.consensus.version() < SETTINGS {
-                return Err(format!("this needs cluster version {SETTINGS}: finish the upgrade"));
+                return Err(too_low("this", SETTINGS, self.consensus.version()));
             }
             let (reports, silent) = self.poll(Revision(0), deadline).await;
             if let Some(id) = silent.first() {

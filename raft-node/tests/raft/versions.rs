@@ -117,7 +117,7 @@ async fn one_older_node_holds_the_version_back_and_is_named() {
     assert_eq!(
         why,
         "replacing a node in one change needs cluster version 2, and the cluster is at version 1: held back by \
-         node 3 (its build supports 1 to 1)"
+         node 3 (its build supports 1 to 1); upgrade all nodes, and run `quorate upgrade finish`"
     );
     // Version 1 features still work, so the node can be added without replacing another.
     asked

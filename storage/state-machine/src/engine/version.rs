@@ -232,6 +232,9 @@ pub const ONE_ROOM_MODEL: u32 = 7;
 /// The version from which bans, blocks and suspensions reach deleted users, and invitations keep their role.
 pub(crate) const SANCTIONS: u32 = 7;
 
+/// The version from which a Matrix room gets a new owner when its last one is deleted, as other rooms do.
+pub(crate) const MATRIX_SUCCESSORS: u32 = 7;
+
 /// The version from which an edit that keeps the text stores no copy of it.
 pub(crate) const UNCOPIED_TEXTS: u32 = 7;
 
@@ -246,6 +249,16 @@ pub(crate) const SHARES: u32 = 7;
 pub(crate) const PRUNING: u32 = 7;
 
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
+
+/// What an operator does about a cluster version that is too low.
+#[doc(hidden)]
+pub const HOW_TO_RAISE: &str = "upgrade all nodes, and run `quorate upgrade finish`";
+
+/// Returns the text that refuses `what` at this cluster version. The page reads the beginning that "this" gives it.
+#[doc(hidden)]
+pub fn too_low(what: &str, needed: u32, version: u32) -> String {
+    format!("{what} needs cluster version {needed}, and the cluster is at version {version}: {HOW_TO_RAISE}")
+}
 
 /// Reads the cluster version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

@@ -21,7 +21,7 @@ use crate::chat::refusal::ChatRefusal;
 use crate::engine::codec::Since;
 use crate::engine::file_id::FileId;
 use crate::engine::rejection::{Cause, Code, Rejection, Stop};
-use crate::engine::version::REPEATABLE_REFUSALS;
+use crate::engine::version::{REPEATABLE_REFUSALS, too_low};
 use crate::ids::{FencingToken, Position, Revision, Seq};
 use crate::lists::totals::Total;
 use crate::policy::quota::Quota;
@@ -803,6 +803,7 @@ impl Refusal {
             Refusal::ShareUsed(total) => total.text(),
             Refusal::SettingsChanged => "somebody else has just changed the settings: try again".to_owned(),
             Refusal::SettingsTooLarge => crate::settings::too_large(),
+            Refusal::VersionTooLow { needed, version } => too_low("this", *needed, *version),
             older => format_1::text(older),
         }
     }

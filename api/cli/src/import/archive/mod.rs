@@ -17,6 +17,7 @@ use clap::Args;
 use encoding_rs::Encoding;
 use quorate_client::wire::UserRole;
 use quorate_client::{Client, Error};
+use quorate_state_machine::engine::version::too_low;
 
 use super::encoding;
 use crate::terminal::exit::Failure;
@@ -109,10 +110,14 @@ impl Archive {
         for channel in &self.public {
             make_public(&mut export, channel).map_err(Failure::Usage)?;
         }
-        if export.people.iter().any(|person| person.is_guest) && client.cluster().await?.version < GUESTS_VERSION {
-            let why =
-                format!("the export has guests, which need cluster version {GUESTS_VERSION}: finish the upgrade first");
-            return Err(Failure::Detected(409, "conflict", why));
+        if export.people.iter().any(|person| person.is_guest)
+            && let version @ ..GUESTS_VERSION = client.cluster().await?.version
+        {
+            return Err(Failure::conflict(too_low(
+                "an export with guests",
+                GUESTS_VERSION,
+                version,
+            )));
         }
 
         let job = write::Job {
