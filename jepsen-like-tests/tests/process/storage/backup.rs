@@ -319,6 +319,20 @@ async fn a_restored_room_admits_only_its_original_members() {
     assert_eq!(senders(&cluster, "den").await, after);
     let den = cluster.expect(1, Call::get("/v1/rooms/den"), 200).await.unwrap();
     assert_eq!(den.json().unwrap()["attributes"], json!({ "color": "red" }));
+
+    // The name of a deleted author stays free for the undeletion, after which a resumed restore still fits.
+    quorate(&cluster, &["user", "delete", "ada"], 0).await;
+    let again = [&restore[..], &["--to", "again"]].concat();
+    let restored = quorate(&cluster, &again, 0).await;
+    quorate(&cluster, &["user", "undelete", "ada"], 0).await;
+    let copied = senders(&cluster, "again").await;
+    assert_eq!(copied[0].0, format!("ada-{}", before[0].1));
+    assert!(restored.stderr.contains("can still be undeleted"), "{restored:?}");
+    let patch = json!({ "attributes": { "restoring_from": mark } });
+    let patch = Call::new(reqwest::Method::PATCH, "/v1/rooms/again").json(&patch);
+    cluster.expect(1, patch, 200).await.unwrap();
+    quorate(&cluster, &again, 0).await;
+    assert_eq!(senders(&cluster, "again").await, copied);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

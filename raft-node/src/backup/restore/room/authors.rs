@@ -6,6 +6,7 @@ use std::path::Path;
 
 use jiff::Timestamp;
 use quorate_cli::terminal::exit::Failure;
+use quorate_cli::undo;
 use quorate_client::{Client, wire};
 use quorate_state_machine::accounts::erasure::ERASED_NAME;
 use quorate_state_machine::limits::NAME_BYTES_MAX;
@@ -26,6 +27,8 @@ pub(super) struct Authors {
     erased: BTreeSet<Author>,
     /// The names of those in `erased` for whom only the name matches an erasure.
     pub(super) presumed_erased: Vec<String>,
+    /// Those in `renamed` whose name stays free, because a deleted user can come back with it.
+    spared: BTreeSet<Author>,
 }
 
 impl Authors {
@@ -67,7 +70,8 @@ impl Authors {
     }
 
     /// Looks up each sender in the running cluster, and decides which ones need a new name. For a deleted sender, the
-    /// import creates a user with the old name, or with a longer name if the old one is taken.
+    /// import creates a user with the old name, or with a longer name if the old one is taken or
+    /// is needed to undo a deletion.
     ///
     /// `begun` is the start time of an interrupted attempt at this restore. Users created since then count as created
     /// by that attempt. `namesakes` count as erased only if their own id was.
@@ -79,16 +83,31 @@ impl Authors {
         namesakes: &[String],
     ) -> Result<(), Failure> {
         let met: Vec<Author> = self.seen.iter().cloned().collect();
+        let retained = match met.is_empty() {
+            true => Vec::new(),
+            false => retained_users(client).await?,
+        };
         for some in met.chunks(USERS_AT_ONCE) {
+            let suffixed: Vec<String> = some.iter().map(|(id, name)| with_id_suffix(name, *id)).collect();
+            let wanted: Vec<&str> = suffixed
+                .iter()
+                .map(String::as_str)
+                .filter(|_| begun.is_some())
+                .collect();
+            let made = client.find_users(&wanted, &[]).await?;
             let ids: Vec<u64> = some.iter().map(|(id, _)| *id).collect();
             let old = inspect(state, |view| created_at_ms(view, &ids))?;
             let users = client.find_users(&[], &ids).await?;
-            for author in some {
+            for (author, suffixed) in some.iter().zip(suffixed) {
                 let (id, name) = author;
+                // The lines must stay those of the interrupted attempt, although the name may be free or undeleted now.
+                let was_suffixed = made
+                    .iter()
+                    .any(|user| user.user == suffixed && is_made_since(user, begun));
                 let account = old
                     .get(id)
                     .and_then(|created_at_ms| users.iter().find(|user| is_same_user(user, *id, *created_at_ms)));
-                if account.is_some_and(|user| user.user == *name) {
+                if !was_suffixed && account.is_some_and(|user| user.user == *name) {
                     continue;
                 }
                 if account.is_none() {
@@ -107,7 +126,15 @@ impl Authors {
                     Err(error) if error.code() == Some("not_found") => None,
                     Err(error) => return Err(error.into()),
                 };
-                if let Some(new) = new_name(author, account, named.as_ref(), begun) {
+                let is_needed = |deletion: &wire::Deletion| deletion.id == *id || deletion.name == *name;
+                if account.is_none() && named.is_none() && retained.iter().any(is_needed) {
+                    self.spared.insert(author.clone());
+                }
+                let new = match was_suffixed || self.spared.contains(author) {
+                    true => Some(suffixed),
+                    false => new_name(author, account, named.as_ref(), begun),
+                };
+                if let Some(new) = new {
                     self.renamed.insert(author.clone(), new);
                 }
             }
@@ -122,9 +149,24 @@ impl Authors {
             .collect()
     }
 
-    /// Returns the old and the new name of each renamed sender.
-    pub(super) fn renamed(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.renamed.iter().map(|((_, old), new)| (old.as_str(), new.as_str()))
+    pub(super) fn has_renamed(&self) -> bool {
+        !self.renamed.is_empty()
+    }
+
+    /// Returns `OLD (NEW)` for each renamed sender whose old name is spared, or for each of the others.
+    pub(super) fn renamed(&self, is_spared: bool) -> Vec<String> {
+        let renamed = self.renamed.iter();
+        let chosen = renamed.filter(|(author, _)| self.spared.contains(*author) == is_spared);
+        chosen.map(|((_, old), new)| format!("{old} ({new})")).collect()
+    }
+}
+
+/// Returns the deleted users who can still be undeleted.
+async fn retained_users(client: &Client) -> Result<Vec<wire::Deletion>, Failure> {
+    match undo::all(client).await {
+        // A node of an older release cannot undo deletions.
+        Err(Failure::Client(error)) if error.code() == Some("not_found") => Ok(Vec::new()),
+        all => Ok(all?.into_iter().filter(|deletion| deletion.kind == "user").collect()),
     }
 }
 
@@ -159,18 +201,17 @@ fn new_name(
     named: Option<&wire::User>,
     begun: Option<Timestamp>,
 ) -> Option<String> {
-    let is_ours = |user: &wire::User| {
-        let created_at = user.created_at.parse::<Timestamp>().ok();
-        begun
-            .zip(created_at)
-            .is_some_and(|(begun, created_at)| created_at >= begun)
-    };
     match (account, named) {
         (Some(account), Some(named)) if account.id == named.id => None,
         (Some(account), _) => Some(account.user.clone()),
-        (None, Some(named)) if !is_ours(named) => Some(with_id_suffix(name, *id)),
+        (None, Some(named)) if !is_made_since(named, begun) => Some(with_id_suffix(name, *id)),
         (None, _) => None,
     }
+}
+
+fn is_made_since(user: &wire::User, begun: Option<Timestamp>) -> bool {
+    let created_at = user.created_at.parse::<Timestamp>().ok();
+    begun.is_some() && created_at >= begun
 }
 
 fn with_id_suffix(name: &str, id: u64) -> String {

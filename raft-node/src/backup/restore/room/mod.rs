@@ -16,6 +16,7 @@ use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
 use quorate_client::Client;
 use quorate_client::wire::{self, Attributes, NewRoom};
+use quorate_state_machine::engine::version::too_low;
 use quorate_state_machine::entity::Posting;
 use quorate_state_machine::later_deletions::{name_of_room, room_named};
 use quorate_state_machine::moderation::later_exclusions::LaterExclusions;
@@ -86,11 +87,11 @@ pub async fn restore(
         let why = "only admins and root may restore a room, because its messages keep their senders and times";
         return Err(Failure::Detected(403, "forbidden", why.to_owned()));
     }
-    if old.stays.is_some() && client.cluster().await?.version < HIDDEN_HISTORY_VERSION {
-        return Err(Failure::conflict(format!(
-            "{name} hides its history, and its copy needs cluster version {HIDDEN_HISTORY_VERSION} for that. \
-             Nothing was restored. Finish the upgrade first"
-        )));
+    if old.stays.is_some()
+        && let version @ ..HIDDEN_HISTORY_VERSION = client.cluster().await?.version
+    {
+        let what = format!("nothing was restored, because {name} hides its history, which");
+        return Err(Failure::conflict(too_low(&what, HIDDEN_HISTORY_VERSION, version)));
     }
     // The file name is part of the import's idempotency keys, so it must identify the backup and the room.
     let file = format!("{backup}-{}.jsonl", name.replace('/', "%2F"));
@@ -104,7 +105,7 @@ pub async fn restore(
         write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
     }
     let lost = attachments.upload(client, (source, base), work.path()).await?;
-    if authors.renamed().next().is_some() || !attachments.is_empty() {
+    if authors.has_renamed() || !attachments.is_empty() {
         write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
     }
     let stays_closed = target
@@ -124,16 +125,18 @@ pub async fn restore(
     target.finish(&old.room).await?;
     // This comes last, because an archived room refuses the other steps.
     let stays_open = old.room.is_archived.0 && client.set_archived(target.name, true).await.is_err();
-    let renamed = authors.renamed().map(|(old, new)| format!("{old} ({new})"));
     let not_added = format!("these users were deleted, so they were not added to {room}");
     let not_banned = "these banned users were deleted, so their bans are not restored";
     let new_names = "these authors have a new name, because the old one belongs to another user";
+    let spared = "these deleted authors have a new name, so that they can still be undeleted (to give them their \
+                  messages, undelete them, and restore again with --to NEW-NAME)";
     let emptied = "the messages of these deleted authors are empty, because a later user of the same name was erased \
                    (if that was another person, restore again with --to NEW-NAME and --namesake NAME)";
     let notes = [
         note_with_names(&not_added, &left_out),
         note_with_names(not_banned, &unbanned),
-        note_with_names(new_names, &renamed.collect::<Vec<_>>()),
+        note_with_names(new_names, &authors.renamed(false)),
+        note_with_names(spared, &authors.renamed(true)),
         note_with_names(emptied, &authors.presumed_erased),
         note_with_names("these files were lost before the backup was taken", &lost),
         owner,
