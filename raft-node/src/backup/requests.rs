@@ -1,12 +1,8 @@
 //! What the commands of `quorate backup` ask of the nodes. The requests are records in root's private data, so they
 //! outlast restarts and a change of the worker.
 
+pub use quorate_state_machine::backups::{BASE_KEY, TAKE_OVER_KEY};
 use serde::{Deserialize, Serialize};
-
-/// The key of the [`BaseRequest`].
-pub const BASE_KEY: &str = "backup-now";
-/// The key of the [`TakeOver`].
-pub const TAKE_OVER_KEY: &str = "backup-take-over";
 
 /// Asks for a new base and its proof. A later request replaces an open one, and its answer counts for both.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

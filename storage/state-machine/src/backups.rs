@@ -5,6 +5,12 @@ use crate::engine::prelude::*;
 use crate::engine::version::SCHEDULED_BACKUPS;
 use crate::engine::view::Overlay;
 
+/// The key in root's private data under which `backup now` asks for a base.
+#[doc(hidden)]
+pub const BASE_KEY: &str = "backup-now";
+/// The key in root's private data under which `--take-over` stores its permission.
+#[doc(hidden)]
+pub const TAKE_OVER_KEY: &str = "backup-take-over";
 pub const PLACE_BYTES_MAX: usize = 1024;
 const EVERY_MS_MIN: u64 = 1000;
 const KEEP_MS_MAX: u64 = 3660 * 24 * 3_600_000;

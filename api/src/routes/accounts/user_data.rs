@@ -4,7 +4,9 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::accounts::user_data::{Data, DataKey, check_value};
-use quorate_state_machine::{Code, GetData, ListData, PutData};
+use quorate_state_machine::backups::{BASE_KEY, TAKE_OVER_KEY};
+use quorate_state_machine::feeds::audit::AuditAction;
+use quorate_state_machine::{Caller, Code, GetData, ListData, PutData};
 
 use crate::http::json::{Object, bodies};
 use crate::http::operation::Operation;
@@ -86,5 +88,19 @@ pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
 async fn set(call: Call, value: Option<String>) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     let key = call.name("name")?;
-    call.write_no_content(intent, PutData { key, value }).await
+    let action = audit_action(&key).filter(|_| value.is_some() && matches!(intent.caller(), Ok(Caller::Root)));
+    let response = call.write_no_content(intent, PutData { key, value }).await?;
+    if let Some(action) = action {
+        call.app.audit.note_done(&call, Caller::Root, (action, Vec::new()));
+    }
+    Ok(response)
+}
+
+/// Returns the action that root takes by storing a value under this key.
+fn audit_action(key: &str) -> Option<AuditAction> {
+    match key {
+        BASE_KEY => Some(AuditAction::RequestBase),
+        TAKE_OVER_KEY => Some(AuditAction::TakeOverPlace),
+        _ => None,
+    }
 }

@@ -310,6 +310,26 @@ async fn without_an_audit_nothing_is_noted() {
     assert_eq!(notes.flatten().map(|note| note.times).sum::<u32>(), 1);
 }
 
+#[tokio::test]
+async fn roots_requests_about_the_backups_are_recorded() {
+    let node = Node::new();
+    enable_audit(&node);
+    node.post("/v1/users", json!({"user": "ann"})).await.expect(201);
+    let (value, paths) = (json!({"value": 1}), ["drafts", "backup-now", "backup-take-over"]);
+    for path in paths.map(|key| format!("/v1/me/data/{key}")) {
+        crate::harness::ask(&node, "ann", "PUT", &path, value.clone())
+            .await
+            .expect(204);
+        node.send("PUT", &path, &[], value.to_string()).await.expect(204);
+    }
+    wait_for_records(&node, AuditAction::TakeOverPlace).await;
+    let lines: Vec<String> = records(&node).iter().skip(1).map(line).collect();
+    assert_eq!(
+        lines,
+        ["backup.now Done by root []", "backup.take_over Done by root []"]
+    );
+}
+
 /// A node of the previous release stops if the log has a record that it cannot decode.
 #[tokio::test]
 async fn actions_of_a_later_cluster_version_are_not_recorded() {

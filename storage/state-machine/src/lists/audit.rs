@@ -165,6 +165,10 @@ actions! {
     AllowLogins = "access.allow_logins";
     #[doc(hidden)]
     TakeOver = "access.take_over";
+    #[doc(hidden)]
+    RequestBase = "backup.now";
+    #[doc(hidden)]
+    TakeOverPlace = "backup.take_over";
 }
 
 impl AuditAction {
