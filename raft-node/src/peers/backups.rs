@@ -31,6 +31,30 @@ impl Step {
     }
 }
 
+/// Why a step fails. Released nodes exchange only a text, so a code travels in front of it: `[CODE] TEXT`.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Problem(String);
+
+impl Problem {
+    pub(crate) fn new(code: Option<&str>, detail: &str) -> Self {
+        Self(code.map_or_else(|| detail.to_owned(), |code| format!("[{code}] {detail}")))
+    }
+
+    pub(crate) fn code(&self) -> Option<&str> {
+        self.parts().map(|(code, _)| code)
+    }
+
+    pub(crate) fn detail(&self) -> &str {
+        self.parts().map_or(&self.0, |(_, detail)| detail)
+    }
+
+    fn parts(&self) -> Option<(&str, &str)> {
+        let (code, detail) = self.0.strip_prefix('[')?.split_once("] ")?;
+        let is_code = code.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
+        is_code.then_some((code, detail))
+    }
+}
+
 /// How far the worker is. The other nodes keep the last that they have heard.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Progress {
@@ -52,7 +76,7 @@ pub struct Status {
     pub(crate) is_working: bool,
     pub(crate) progress: Progress,
     /// This node's own failures.
-    pub(crate) problems: BTreeMap<Step, String>,
+    pub(crate) problems: BTreeMap<Step, Problem>,
 }
 
 /// Used from cluster version 6 on.

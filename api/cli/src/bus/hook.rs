@@ -5,6 +5,7 @@ use quorate_client::Client;
 use quorate_client::wire::{
     self, HookDelivery, HookDeliveryList, HookDeliveryState, HookList, NewIncoming, Progress, PutHook,
 };
+use quorate_state_machine::bus::hooks::Paused;
 use serde_json::json;
 
 use super::changes::{Filter, filter_cells};
@@ -215,7 +216,7 @@ fn rows(hook: &wire::Hook) -> Vec<Vec<String>> {
     let counters = ["requests", "of them repeated", "delivered", "failed"];
     let mut rows = with_progress(settings, &hook.progress, counters);
     // Revisions jump at a restore, so their difference counts nothing.
-    let is_restored = hook.paused.as_ref().is_some_and(|why| why.contains("restored"));
+    let is_restored = hook.paused.as_deref() == Some(Paused::Restored.text());
     rows.retain(|row| row[0] != "behind" || !is_restored);
     rows
 }

@@ -12,6 +12,8 @@ const USUAL_AGE_MS_MAX: u64 = 30_000;
 /// In a bucket, it does so only every two minutes.
 const USUAL_AGE_IN_BUCKET_MS_MAX: u64 = 140_000;
 const PAUSED: &str = "paused since this cluster was restored; `quorate backup schedule` resumes them";
+/// The `cause` of the problem that a trial reports.
+pub const TRIAL: &str = "trial";
 
 /// Why a restored cluster does not write to the place of its schedule yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,39 +27,31 @@ pub enum Predecessor {
 impl Predecessor {
     pub const ALL: [Self; 2] = [Self::Watched, Self::Writes];
 
-    /// Returns the words by which a problem's detail names this state.
-    pub fn words(self) -> &'static str {
+    /// Returns the name of this state in a problem's `cause`, and in the metrics.
+    pub fn code(self) -> &'static str {
         match self {
-            Self::Watched => "may still write to the place",
-            Self::Writes => "still writes to the place",
+            Self::Watched => "predecessor_watched",
+            Self::Writes => "predecessor_writes",
         }
     }
 
-    /// Returns the label of this state in the metrics.
-    pub fn label(self) -> &'static str {
-        match self {
-            Self::Watched => "watched",
-            Self::Writes => "writes",
-        }
-    }
-
-    pub fn named_in(detail: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|state| detail.contains(state.words()))
+    pub fn from_code(code: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|state| state.code() == code)
     }
 
     /// Returns the worst state that a node reports, with its detail, and the problems of other kinds.
     pub fn split(problems: &[BackupProblem]) -> (Option<(Self, &str)>, Vec<&BackupProblem>) {
-        let states = problems.iter();
-        let states = states.filter_map(|it| Some((Self::named_in(&it.detail)?, it.detail.as_str())));
-        let others = problems.iter().filter(|it| Self::named_in(&it.detail).is_none());
+        let of = |problem: &BackupProblem| problem.cause.as_deref().and_then(Self::from_code);
+        let states = problems.iter().filter_map(|it| Some((of(it)?, it.detail.as_str())));
+        let others = problems.iter().filter(|it| of(it).is_none());
         (states.max(), others.collect())
     }
 }
 
 /// Returns why the schedule cannot be resumed, if the cluster is a trial.
 pub fn trial_refusal(schedule: &BackupSchedule) -> Option<&str> {
-    let mut details = schedule.problems.iter().map(|it| it.detail.as_str());
-    details.find(|detail| detail.starts_with("this is a trial"))
+    let problem = schedule.problems.iter().find(|it| it.cause.as_deref() == Some(TRIAL));
+    problem.map(|it| it.detail.as_str())
 }
 
 /// Returns the line that says what can be restored, and one for each problem.
@@ -110,5 +104,29 @@ pub fn age(seconds: u64) -> String {
         120..7200 => format!("{} minutes", seconds / 60),
         7200..172_800 => format!("{} hours", seconds / 3600),
         _ => format!("{} days", seconds / 86_400),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_cause_of_a_problem_decides_and_not_its_words() {
+        let problem = |cause: Option<&str>, detail: &str| {
+            let mut problem = BackupProblem::default();
+            (problem.cause, problem.detail) = (cause.map(str::to_owned), detail.to_owned());
+            problem
+        };
+        let mut schedule = BackupSchedule::default();
+        schedule.problems = vec![
+            problem(None, "this is a trial account, and its owner still writes to the place"),
+            problem(Some("predecessor_watched"), "wait"),
+        ];
+        let (state, others) = Predecessor::split(&schedule.problems);
+        assert_eq!((state, others.len()), (Some((Predecessor::Watched, "wait")), 1));
+        assert_eq!(trial_refusal(&schedule), None);
+        schedule.problems.push(problem(Some("trial"), "no"));
+        assert_eq!(trial_refusal(&schedule), Some("no"));
     }
 }

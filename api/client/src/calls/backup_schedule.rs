@@ -76,6 +76,10 @@ pub struct BackupProblem {
     pub step: String,
     /// The cause, in English.
     pub detail: String,
+    /// Present if the cluster is a restored copy that may not write to the place: `trial`, `predecessor_watched` (it
+    /// waits until the earlier cluster is silent) or `predecessor_writes` (it waits for an operator).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
 }
 
 crate::endpoints! {

@@ -14,6 +14,7 @@ use tokio::time::{Instant, sleep};
 
 use super::idle::every;
 use super::metrics::ScheduleGauges;
+use super::retries::Retries;
 use super::worker::{Node, Worker};
 use crate::backup::repository::Repository;
 use crate::backup::restore::{forbidden, resume};
@@ -109,11 +110,13 @@ impl Node {
             }
             Ok(())
         };
+        let mut retries = Retries::new(paused);
         loop {
             if consensus.leads() && scheduled.report(Step::Place, set().await) {
                 return;
             }
-            sleep(TAKE_OVER_AFTER).await;
+            let pause = retries.pause(&scheduled.status(), Instant::now());
+            sleep(pause.unwrap_or(TAKE_OVER_AFTER)).await;
         }
     }
 
@@ -141,10 +144,10 @@ impl Node {
         let is_voter = || consensus.voters().contains(&consensus.book.id);
         let check_place = async {
             let (mut repository, mut checked_at) = (None::<Repository>, None::<Instant>);
-            let mut requested_at = Instant::now();
+            let (mut requested_at, mut retries) = (Instant::now(), Retries::new(schedule));
             loop {
-                let is_failing = scheduled.status().problems.contains_key(&Step::Place);
-                let pause = if is_failing { TAKE_OVER_AFTER } else { CHECK_EVERY };
+                let retry_after = retries.pause(&scheduled.status(), Instant::now());
+                let (is_failing, pause) = (retry_after.is_some(), retry_after.unwrap_or(CHECK_EVERY));
                 if is_voter() && checked_at.is_none_or(|at| at.elapsed() >= pause) {
                     let is_due = scheduled.is_due(schedule, requested_at, Duration::ZERO, every::CHECK_BY_OTHER_VOTERS);
                     let checked = async {
@@ -217,7 +220,7 @@ impl Node {
 async fn claim(node: &Node, row: &BackupsRow, schedule: &Schedule) -> Result<(), Failure> {
     let (consensus, scheduled) = (&node.consensus, &node.scheduled);
     if let Some(why) = scheduled.status().problems.get(&Step::Place) {
-        return Err(Failure::conflict(why.clone()));
+        return Err(Failure::conflict(why.detail().to_owned()));
     }
     node.check_healthy()?;
     node.readiness.check().map_err(Failure::unavailable)?;

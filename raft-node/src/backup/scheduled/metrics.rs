@@ -67,9 +67,12 @@ impl ScheduleGauges {
             let seconds = ms.unwrap_or(0) / 1000;
             gauge.with_label_values(&[label]).set(seconds.cast_signed());
         }
-        let awaited = problems.values().filter_map(|it| Predecessor::named_in(it)).max();
+        let awaited = problems
+            .values()
+            .filter_map(|it| Predecessor::from_code(it.code()?))
+            .max();
         for state in Predecessor::ALL {
-            let gauge = self.awaits.with_label_values(&[label.as_str(), state.label()]);
+            let gauge = self.awaits.with_label_values(&[label.as_str(), state.code()]);
             gauge.set((awaited == Some(state)).into());
         }
         for step in Step::ALL {

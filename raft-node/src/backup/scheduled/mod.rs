@@ -8,7 +8,7 @@
 //! | `duty` | which node works, and when another takes over |
 //! | `checks` | checks that the nodes share the place and the key |
 //! | `succession` | when a restored cluster may write to the place |
-//! | `idle` | when fewer requests go to a bucket |
+//! | `idle`, `retries` | when fewer requests go to a bucket |
 //! | `progress`, `peers`, `metrics` | how far the work is, and who asks for that |
 //! | `worker` | what the following tasks share |
 //! | `log`, `uploads`, `head` | copy the log, the uploaded files and the list of erased users |
@@ -32,6 +32,7 @@ pub(crate) mod progress;
 mod proof;
 mod removal;
 mod request;
+mod retries;
 mod succession;
 mod uploads;
 pub(crate) mod worker;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use quorate_cli::cluster::backups::TRIAL;
 use quorate_cli::terminal::exit::Failure;
 use quorate_client::wire::BackupProblem;
 use quorate_service::replica::BackupProgress;
@@ -13,7 +14,7 @@ use quorate_storage::state::StateStore;
 
 use super::progress::Scheduled;
 use crate::consensus::compaction::LogHold;
-use crate::peers::backups::{BackupReply, BackupRequest, Progress, Status, Step};
+use crate::peers::backups::{BackupReply, BackupRequest, Problem, Progress, Status, Step};
 use crate::peers::frame::{Purpose, Reply, Request};
 
 impl<S: StateStore> Scheduled<S> {
@@ -68,15 +69,16 @@ impl<S: StateStore> Scheduled<S> {
         let mut all = BackupProgress::default();
         for (node, mut status) in answers.into_iter().flatten() {
             // This is no failure of a step, so the metrics and `doctor` do not have it.
-            status
-                .problems
-                .extend(trial::check().err().map(|why| (Step::Place, why)));
+            if let Err(why) = trial::check() {
+                status.problems.insert(Step::Place, Problem::new(Some(TRIAL), &why));
+            }
             all.restorable_ms = all.restorable_ms.max(status.progress.restorable_ms);
             all.base_ms = all.base_ms.max(status.progress.base_ms);
             all.proven_ms = all.proven_ms.max(status.progress.proven_ms);
-            for (step, detail) in status.problems {
+            for (step, why) in status.problems {
                 let mut problem = BackupProblem::default();
-                (problem.node, problem.step, problem.detail) = (node, step.name(), detail);
+                (problem.node, problem.step) = (node, step.name());
+                (problem.cause, problem.detail) = (why.code().map(str::to_owned), why.detail().to_owned());
                 all.problems.push(problem);
             }
         }

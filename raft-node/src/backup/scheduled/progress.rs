@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
+use quorate_cli::cluster::backups::Predecessor;
 use quorate_cli::terminal::exit::Failure;
 use quorate_client::secret::redact;
 use quorate_state_machine::Revision;
@@ -13,7 +14,7 @@ use super::idle::LastChange;
 use super::succession::Sightings;
 use crate::backup::checkpoints::Backups;
 use crate::consensus::Consensus;
-use crate::peers::backups::{Status, Step};
+use crate::peers::backups::{Problem, Status, Step};
 use crate::settings::Current;
 
 /// The worker's progress with files in this node's time, by which the node marks unreferenced contents.
@@ -87,7 +88,12 @@ impl<S: StateStore> Scheduled<S> {
             return true;
         };
         let reason = redact(&failure.text()).into_owned();
-        if status.problems.insert(step, reason.clone()).is_none() {
+        let awaited = match failure {
+            Failure::Detected(_, code, _) => Predecessor::from_code(code),
+            _ => None,
+        };
+        let problem = Problem::new(awaited.map(Predecessor::code), &reason);
+        if status.problems.insert(step, problem).is_none() {
             tracing::warn!(step = step.name(), reason, "scheduled backups are failing");
         }
         false

@@ -5,7 +5,7 @@ use quorate_state_machine::Revision;
 use super::worker::Worker;
 use crate::backup::repository::base::Base;
 use crate::backup::requests::{Answer, BASE_KEY, BaseRequest};
-use crate::peers::backups::Step;
+use crate::peers::backups::{Problem, Step};
 
 /// A request is answered as failed when its base or its proof has failed this many times.
 const FAILURES_MAX: u32 = 3;
@@ -69,8 +69,9 @@ impl Worker<'_> {
     /// Counts the failure that was just reported for this step.
     pub(super) fn count_failure(&self, open: &mut Option<OpenRequest>, step: Step) {
         if let Some(open) = open {
-            let reason = self.node.scheduled.status().problems.get(&step).cloned();
-            open.last_failure = format!("the {} has failed: {}", step.name(), reason.unwrap_or_default());
+            let status = self.node.scheduled.status();
+            let reason = status.problems.get(&step).map_or("", Problem::detail);
+            open.last_failure = format!("the {} has failed: {reason}", step.name());
             open.failures += 1;
         }
     }

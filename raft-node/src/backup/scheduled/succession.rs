@@ -135,7 +135,7 @@ impl<S: StateStore> Scheduled<S> {
         };
         let mut refusal = self.refusal.lock().await;
         if let Some(why) = &*refusal {
-            return Err(Failure::conflict(why.clone()));
+            return Err(awaiting(Predecessor::Writes, why.clone()));
         }
         if own.exists().await? {
             return Ok(());
@@ -154,24 +154,23 @@ impl<S: StateStore> Scheduled<S> {
         let has_written = |it: &&Related| watch.ends.get(&it.folder) < Some(&(it.index, it.head_ms));
         if let Some(other) = related.iter().find(has_written).filter(|_| !is_forced) {
             let why = format!(
-                "this cluster is a restored copy, and cluster {} {}. Users who are erased in one of them would be \
-                 erased by every restore of the other, so this one makes no backups. Stop that cluster and run \
-                 `quorate backup schedule` again, or choose another place. If this cluster replaces one that you \
-                 cannot stop, add --take-over",
-                other.cluster_id,
-                Predecessor::Writes.words()
+                "this cluster is a restored copy, and cluster {} still writes to the place. Users who are erased in \
+                 one of them would be erased by every restore of the other, so this one makes no backups. Stop that \
+                 cluster and run `quorate backup schedule` again, or choose another place. If this cluster replaces \
+                 one that you cannot stop, add --take-over",
+                other.cluster_id
             );
             tracing::warn!("{why}");
-            return Err(Failure::conflict(refusal.insert(why).clone()));
+            return Err(awaiting(Predecessor::Writes, refusal.insert(why).clone()));
         }
         let awaited = related.iter().max_by_key(|it| it.silence_left);
         if let Some(other) = awaited.filter(|it| !self.consensus.leads() || !is_forced && !it.silence_left.is_zero()) {
-            return Err(Failure::conflict(format!(
-                "cluster {} {}. The backups begin if it is silent for another {} s",
+            let why = format!(
+                "cluster {} may still write to the place. The backups begin if it is silent for another {} s",
                 other.cluster_id,
-                Predecessor::Watched.words(),
                 other.silence_left.as_secs() + 1
-            )));
+            );
+            return Err(awaiting(Predecessor::Watched, why));
         }
         self.consensus.catch_up().await.map_err(Failure::local)?;
         if self.backups_row()?.active() != Some(schedule) {
@@ -237,6 +236,10 @@ impl<S: StateStore> Scheduled<S> {
         }
         Ok(related)
     }
+}
+
+fn awaiting(state: Predecessor, why: String) -> Failure {
+    Failure::Detected(409, state.code(), why)
 }
 
 impl Worker<'_> {

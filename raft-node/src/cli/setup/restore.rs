@@ -242,7 +242,11 @@ impl RestoreArgs {
         if let Some(former) = schedule.as_ref().filter(|it| it.paused || it.node.is_none())
             && let Err(failure) = Box::pin(resume(client, former, output)).await
         {
-            unresumed = Some(why_not_resumed(&failure.text(), &former.place));
+            let problems = client.backups().await?.schedule.map(|it| it.problems);
+            unresumed = Some(match Predecessor::split(&problems.unwrap_or_default()) {
+                (Some((state @ Predecessor::Writes, _)), _) => predecessor_finding(state, &former.place),
+                _ => why_not_resumed(&failure.text(), &former.place),
+            });
         }
         let backups_resumed = schedule.is_some() && unresumed.is_none();
         let (began, mut metrics) = (Instant::now(), client.metrics_of(node).await?);
@@ -293,9 +297,6 @@ impl Remaining {
 }
 
 fn why_not_resumed(why: &str, place: &str) -> Finding {
-    if let Some(state) = Predecessor::named_in(why) {
-        return predecessor_finding(state, place);
-    }
     let problem = format!("backups have not resumed since the restore: {why}");
     let advice = format!(
         "Mend that, and run `quorate backup schedule {}`.",

@@ -37,9 +37,7 @@ pub(super) fn check_restore(Examination { nodes, .. }: &Examination, found: &mut
 pub(super) fn awaited_predecessor(node: &Node) -> Option<(Predecessor, &str)> {
     let mut samples = node.metrics.all("quorate_backup_awaits_predecessor");
     let sample = samples.find(|it| it.value > 0.0)?;
-    let mut states = Predecessor::ALL.into_iter();
-    let state = states.find(|it| it.label() == sample.label("state"))?;
-    Some((state, sample.label("place")))
+    Some((Predecessor::from_code(sample.label("state"))?, sample.label("place")))
 }
 
 pub fn predecessor_finding(state: Predecessor, place: &str) -> Finding {
