@@ -33,9 +33,12 @@ impl Link {
 
     fn signed(key: &LinkKey, user: UserId, session: Option<Revision>, expires_s: u64) -> Self {
         let key = hmac::Key::new(hmac::HMAC_SHA256, &key.0);
-        let signature = hmac::sign(&key, signed_text(user, session, expires_s).as_bytes())
-            .as_ref()
-            .to_vec();
+        let mut text = signed_text(user, session, expires_s);
+        // A trial has the same keys as the real cluster, and neither may accept the other's links.
+        if crate::trial::is_active() {
+            text += " trial";
+        }
+        let signature = hmac::sign(&key, text.as_bytes()).as_ref().to_vec();
         Self {
             user,
             expires_s,

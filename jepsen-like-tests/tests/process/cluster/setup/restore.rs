@@ -16,6 +16,9 @@ async fn real_cluster(real: &Machine) -> String {
     real.init(proxied).await;
     let (backups, key) = (real.path("../place"), real.path("../key"));
     std::fs::copy(real.path("backup-key"), &key).unwrap();
+    std::fs::write(real.path("../note"), "a note").unwrap();
+    let file = real.run(&format!("file put {}", real.path("../note").display())).await;
+    std::fs::write(real.path("../note-id"), file.trim()).unwrap();
     // Nothing listens on this port of the machine.
     let ip = real.ip;
     for line in [
@@ -104,6 +107,12 @@ async fn a_trial_reaches_nobody_and_never_becomes_a_cluster() {
             .unwrap()
             .contains(r#"name="quorate-trial" content="true""#)
     );
+    // Only the cluster that has made a link accepts it.
+    for (maker, status) in [(&trial, 200), (&real, 403)] {
+        let link = maker.run(&format!("file link {}", real.read("../note-id"))).await;
+        let path = &link[link.find("/v1/").unwrap()..];
+        assert_eq!(get(path.trim()).await.status(), status, "{link}");
+    }
     let methods = get("/v1/sign-in").await.text().await.unwrap();
     assert!(methods.contains(r#""issuers":[]"#), "{methods}");
     get("/v1/sign-in/corp").await;
