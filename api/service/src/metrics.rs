@@ -1,9 +1,10 @@
 //! The HTTP metrics that `/metrics` serves. The Raft node registers its own metrics in the same registry.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use prometheus::{
-    Encoder, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry, TextEncoder,
+    Encoder, GaugeVec, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry,
+    TextEncoder,
 };
 
 pub struct Metrics {
@@ -31,6 +32,7 @@ pub struct Metrics {
     /// Bytes in the message cache.
     pub message_cache_bytes: IntGauge,
     matrix_losses: IntCounterVec,
+    logins: GaugeVec,
 }
 
 /// Latency buckets in seconds. A write takes an fsync (about 1 ms) and a round trip. A time-out can take up to 60 s.
@@ -85,6 +87,14 @@ impl Metrics {
             ),
             &["what"],
         );
+        let logins = GaugeVec::new(
+            Opts::new(
+                "quorate_login_timestamp_seconds",
+                "When a sign-in through an OpenID Connect issuer last worked, and when one last failed because of the \
+                 issuer or its settings, in seconds since 1970.",
+            ),
+            &["issuer", "result"],
+        );
         let gauge = |name: &str, help: &str| IntGauge::new(name, help).expect("the name and help are valid");
         let counter = |name: &str, help: &str| IntCounter::new(name, help).expect("the name and help are valid");
         let metrics = Self {
@@ -121,9 +131,10 @@ impl Metrics {
             ),
             message_cache_bytes: gauge("quorate_http_page_kept_bytes", "Bytes in the message cache."),
             matrix_losses: matrix_losses.expect("the names are valid"),
+            logins: logins.expect("the names are valid"),
             registry,
         };
-        let collectors: [Box<dyn prometheus::core::Collector>; 15] = [
+        let collectors: [Box<dyn prometheus::core::Collector>; 16] = [
             Box::new(metrics.requests.clone()),
             Box::new(metrics.seconds.clone()),
             Box::new(metrics.in_flight.clone()),
@@ -139,6 +150,7 @@ impl Metrics {
             Box::new(metrics.messages_reused.clone()),
             Box::new(metrics.message_cache_bytes.clone()),
             Box::new(metrics.matrix_losses.clone()),
+            Box::new(metrics.logins.clone()),
         ];
         for collector in collectors {
             metrics
@@ -151,6 +163,18 @@ impl Metrics {
 
     pub fn count_matrix_loss(&self, what: &str, count: u64) {
         self.matrix_losses.with_label_values(&[what]).inc_by(count);
+    }
+
+    /// Records whether the issuer with this name in URLs has done its part of a sign-in.
+    pub(crate) fn note_login(&self, name: &str, has_worked: bool) {
+        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        let result = if has_worked { "worked" } else { "failed" };
+        self.logins.with_label_values(&[name, result]).set(now.as_secs_f64());
+    }
+
+    /// Forgets an issuer's failure, because its settings have changed or it is gone.
+    pub(crate) fn forget_login_failure(&self, name: &str) {
+        drop(self.logins.remove_label_values(&[name, "failed"]));
     }
 
     pub fn record_response(&self, route: &str, method: &str, status: u16, took: Duration) {

@@ -178,6 +178,9 @@ impl Service {
     pub fn change_settings(&self, limits: &Limits, accounts: &Accounts, options: &ServiceOptions) {
         let before = self.settings();
         let issuers = before.issuers.changed(&accounts.issuers, options, &self.outgoing);
+        for client in before.issuers.clients_changed_in(&issuers) {
+            self.metrics.forget_login_failure(&client.name);
+        }
         let rate = |limits: &Limits| (limits.user_requests_per_s, limits.user_requests_burst);
         if rate(limits) != rate(&before.limits) {
             self.user_rate.change(limits);

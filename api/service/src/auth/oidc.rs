@@ -28,6 +28,7 @@ use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use self::exchange::Refused;
 use super::issuers::refusals;
 use super::issuers::{
     Claims, Issuers, JWT_BYTES_MAX, KnownIssuer, OpenIdClient, VerifiedToken, check_audience, quote, unauthenticated,
@@ -146,7 +147,10 @@ pub async fn begin(service: &Service, context: &Context<'_>, start: Start<'_>) -
     let sealer = Sealer::of(service, context).await?;
     let provider = match issuer.provider(context.deadline).await {
         Ok(provider) => provider,
-        Err(error) => return Ok(with_result(return_to, &sealer, flow, Err(error))),
+        Err(error) => {
+            service.metrics.note_login(&client.name, false);
+            return Ok(with_result(return_to, &sealer, flow, Err(error)));
+        }
     };
     let state = sealer.seal(&flow, SystemTime::now());
     let challenge = PkceCodeChallenge::from_code_verifier_sha256(&PkceCodeVerifier::new(flow.verifier));
@@ -362,7 +366,8 @@ async fn redeem(
     code: String,
     callback: String,
 ) -> Result<VerifiedToken, Error> {
-    let provider = issuer.provider(context.deadline).await?;
+    let failed = |_: &Error| service.metrics.note_login(&client.name, false);
+    let provider = issuer.provider(context.deadline).await.inspect_err(failed)?;
     let fields = [
         ("grant_type", "authorization_code"),
         ("code", code.as_str()),
@@ -370,21 +375,29 @@ async fn redeem(
         ("redirect_uri", callback.as_str()),
     ];
     let tokens = exchange::tokens(&issuer.fetcher, &provider, client, &fields).await;
-    let tokens = tokens.map_err(|why| Error::unauthenticated(format!("the issuer did not accept the code: {why}")))?;
-    let mut claims = issuer.decode(&tokens.id_token, context.deadline).await?;
-    check_id_token(&claims, &client.id, &flow.nonce)?;
+    let tokens = tokens.map_err(|Refused { why, blames_code }| {
+        // Anybody can send a wrong code, so that says nothing about the issuer.
+        if !blames_code {
+            service.metrics.note_login(&client.name, false);
+        }
+        Error::unauthenticated(format!("the issuer did not accept the code: {why}"))
+    })?;
+    let decoded = issuer.decode(&tokens.id_token, context.deadline).await;
+    let mut claims = decoded.inspect_err(failed)?;
+    check_id_token(&claims, &client.id, &flow.nonce).inspect_err(failed)?;
     let mut is_complete = true;
     // Some issuers put the profile and the groups only into this answer.
     if let Some(url) = &provider.userinfo_endpoint {
         let info = user_info(context, issuer, url, &tokens.access_token).await;
         if let Err(why) = info.and_then(|info| merge(&mut claims, info)) {
             if issuer.lacks_decisive_claim(&claims) {
-                return Err(Error::unauthenticated(why));
+                return Err(Error::unauthenticated(why)).inspect_err(failed);
             }
             tracing::warn!(why, "failed to get a user's profile from an issuer");
             is_complete = false;
         }
     }
+    service.metrics.note_login(&client.name, true);
     refusals::record(service, context, issuer.refused_identities(&claims)).await;
     let mut person = issuer.read_part(&claims, is_complete, SystemTime::now())?;
     person.ttl_ms = issuer.settings.session_ttl_ms.unwrap_or(SESSION_TTL_MS);

@@ -9,6 +9,11 @@ import { checkAppearance, useFixture } from "../fixture.js";
 const SECRET = "a secret: with+signs";
 const fixture = useFixture({ settings: ["--outgoing-allow", "127.0.0.1"] });
 
+async function doctorReportsLogin() {
+  const { findings } = await fixture.cluster.root.get("/v1/cluster/doctor");
+  return findings.some(({ kind }) => kind === "login");
+}
+
 /** `tokenEndpoint` answers in the place of the provider's own. */
 async function startProvider(t, redirectUri, tokenEndpoint) {
   const server = createServer();
@@ -73,6 +78,7 @@ test("an admin sets up the company's login, finds a wrong secret by the test, an
   await page.keyboard.press("Enter");
   await click("Continue");
   await page.getByText(/The test has failed: .*invalid_client/).waitFor();
+  assert.equal(await doctorReportsLogin(), true);
 
   await click("Edit: Example Corp");
   assert.equal(await page.getByLabel("Client secret").inputValue(), "");
@@ -86,6 +92,7 @@ test("an admin sets up the company's login, finds a wrong secret by the test, an
   await click("Save");
   await click("Test: Example Corp");
   await page.getByText(/has signed in Gil <b> \(gil\).*would be an admin/).waitFor();
+  assert.equal(await doctorReportsLogin(), false);
   await checkAppearance(page, "admin-login");
   assert.equal(await passwords(), undefined);
   await assert.rejects(root.get("/v1/users/{user}", { path: { user: "gil" } }), { status: 404 });
@@ -123,6 +130,7 @@ test("an issuer's error is passed on without the client's secret", async (t) => 
   await assert.rejects(root.post("/v1/settings/test-sign-in", { body: { ticket }, withoutKey: true }), {
     detail: /"invalid_grant" "Basic \[redacted\]=* 1234:\[redacted\] \[redacted\]"$/,
   });
+  assert.equal(await doctorReportsLogin(), false, "anybody can send a wrong code");
 });
 
 test("an admin's key cannot itself change a setting that decides who is an admin", async (t) => {

@@ -5,6 +5,7 @@ mod bundle;
 mod endpoints;
 mod integrity;
 mod keys;
+mod logins;
 mod metrics;
 pub mod restore;
 mod rules;

@@ -7,6 +7,7 @@ use quorate_client::wire::ClusterNode;
 use super::backups::{check_backup_steps, check_backups};
 use super::integrity::{check_integrity, check_skipped, is_quarantined, is_stalled, quarantine_advice};
 use super::keys::{check_shared_keys, check_watched_files};
+use super::logins::check_logins;
 use super::restore::check_restore;
 use super::views::check_views;
 use super::{Examination, Finding, Node};
@@ -35,6 +36,7 @@ pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
     check_backups(examination, &mut found);
     check_restore(examination, &mut found);
     check_skipped(examination, &mut found);
+    check_logins(examination, &mut found);
     for member in &examination.cluster.nodes {
         found.node = Some(member.id);
         check_member(examination, member, &mut found);
@@ -479,6 +481,21 @@ mod tests {
             .into_iter()
             .map(|finding| (&*finding.kind.leak(), finding.node))
             .collect()
+    }
+
+    #[test]
+    fn a_login_is_a_finding_while_its_latest_sign_in_has_failed() {
+        let is_found = |results: &[(&str, u32)]| {
+            let mut examination = healthy();
+            for (node, (result, at)) in examination.nodes.iter_mut().zip(results) {
+                let line = format!("quorate_login_timestamp_seconds{{issuer=\"corp\",result=\"{result}\"}} {at}");
+                node.metrics.0.extend(Metrics::parse(&line).0);
+            }
+            kinds(&examination) == [("login", None)]
+        };
+        assert!(is_found(&[("failed", 999_002), ("worked", 999_001)]));
+        assert!(!is_found(&[("failed", 999_002), ("worked", 999_003)]));
+        assert!(!is_found(&[("failed", 990_000)]));
     }
 
     #[test]

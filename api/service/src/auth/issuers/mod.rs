@@ -138,6 +138,12 @@ impl Issuers {
         Self(known.collect())
     }
 
+    /// Returns the clients of the issuers that `new` lacks, or has with other settings.
+    pub(crate) fn clients_changed_in(&self, new: &Self) -> impl Iterator<Item = &OpenIdClient> {
+        let changed = (self.0.iter()).filter(|old| !new.0.iter().any(|it| Arc::ptr_eq(it, old)));
+        changed.filter_map(|issuer| issuer.options.client.as_ref())
+    }
+
     /// Verifies the token and returns what it says. Fails with 401 if the token is invalid.
     pub async fn verify(&self, jwt: &str, deadline: Instant) -> Result<VerifiedToken, Error> {
         let (issuer, claims) = self.verified_claims(jwt, deadline).await?;

@@ -18,6 +18,19 @@ pub(super) struct Tokens {
     pub(super) id_token: String,
 }
 
+pub(super) struct Refused {
+    pub(super) why: String,
+    /// Whether the issuer has found fault only with the code, and not with the client or with itself.
+    pub(super) blames_code: bool,
+}
+
+impl From<String> for Refused {
+    fn from(why: String) -> Self {
+        let blames_code = false;
+        Self { why, blames_code }
+    }
+}
+
 /// A way to send the client's secret.
 #[derive(PartialEq)]
 enum Secret {
@@ -31,8 +44,8 @@ pub(super) async fn tokens(
     provider: &Provider,
     client: &OpenIdClient,
     fields: &[(&str, &str)],
-) -> Result<Tokens, String> {
-    let mut refusal = None;
+) -> Result<Tokens, Refused> {
+    let (mut refusal, mut blames_code) = (None, true);
     for way in ways(provider, client) {
         let answer = fetcher.send(request(provider, client, fields, way)?).await?;
         let status = answer.status();
@@ -40,15 +53,19 @@ pub(super) async fn tokens(
         if status.is_success() && body["error"].is_null() {
             // The parser's message may quote a token.
             return serde_json::from_value(body)
-                .map_err(|_| "its answer has no ID token or no access token".to_owned());
+                .map_err(|_| "its answer has no ID token or no access token".to_owned().into());
         }
         let why = describe_refusal(status, &body, client);
-        if body["error"] == "invalid_grant" || status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {
-            return Err(refusal.unwrap_or(why));
-        }
         refusal = refusal.or(Some(why));
+        // An issuer looks at the grant only after it has accepted the secret.
+        let is_wrong_grant = body["error"] == "invalid_grant";
+        blames_code = is_wrong_grant || blames_code && body["error"] == "invalid_request";
+        if is_wrong_grant || status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {
+            break;
+        }
     }
-    Err(refusal.unwrap_or_default())
+    let why = refusal.unwrap_or_default();
+    Err(Refused { why, blames_code })
 }
 
 /// Anybody can begin a sign-in and read this text, and an issuer may quote the request. So the secret is removed in
