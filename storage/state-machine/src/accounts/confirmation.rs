@@ -159,7 +159,7 @@ pub(super) fn check<V: View + ?Sized>(
     if who.session.is_none() {
         return Ok(());
     }
-    if is_app(read, who)? {
+    if is_oauth_app(read, who)? {
         return Err(AccountRefusal::OnlyInPage.into());
     }
     // Nobody is there to confirm for a program, so an admin's key acts for others without a confirmation.
@@ -179,7 +179,7 @@ pub(crate) fn check_removal<V: View>(context: &Context<'_, V>, user: UserId) -> 
     let Some((token, _)) = who.session.filter(|_| applies) else {
         return Ok(());
     };
-    if is_app(&read, who)? {
+    if is_oauth_app(&read, who)? {
         return Err(AccountRefusal::OnlyInPage.into());
     }
     // A Matrix client can confirm at an issuer, unless the user has both a password and a second factor.
@@ -193,28 +193,14 @@ pub(crate) fn check_removal<V: View>(context: &Context<'_, V>, user: UserId) -> 
     check_confirmed(&read, who)
 }
 
-/// Returns whether the caller is an app that signed in by OAuth. No confirmation gives it more rights.
-pub(crate) fn is_app<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<bool, Fatal> {
+/// Returns whether the caller is an app that signed in by OAuth. No confirmation gives it more rights, unlike an app
+/// that used single sign-on.
+pub(crate) fn is_oauth_app<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<bool, Fatal> {
     let session = who.session.map(|(token, _)| read.row(at::Session { token }));
     Ok(session
         .transpose()?
         .flatten()
         .is_some_and(|it| it.rotation.0.client.is_some()))
-}
-
-/// Refuses a key, a lent session, and a session that is neither new nor confirmed. [`in_person::check`] is stricter.
-pub(crate) fn check_recent<V: View>(context: &Context<'_, V>, session: &SessionRow) -> Result<(), Stop> {
-    let terms = session.terms.0;
-    if terms.is_key || session.grantor.0.is_some() || session.service.0.is_some() {
-        return Err(AccountRefusal::OnlyInPage.into());
-    }
-    let has_factor = factors::of_user(&context.read(), session.user)?.is_some();
-    let is_new = context.wall_ms.saturating_sub(session.created_at_ms) < CONFIRMED_MS;
-    let is_recent = is_new || terms.confirmed_until_ms > context.now_ms();
-    match is_recent && (terms.is_verified || !has_factor) {
-        true => Ok(()),
-        false => Err(AccountRefusal::ConfirmationNeeded { has_factor }.into()),
-    }
 }
 
 fn check_confirmed<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<(), Stop> {

@@ -4,7 +4,7 @@
 //! roles, and a thief could then sign in with them. So what such a caller sets is marked with a [`Doubt`]. A session
 //! inherits the doubt of what was shown for it, and passes it on to all that it sets.
 
-use crate::accounts::confirmation::{CONFIRMED_MS, is_app};
+use crate::accounts::confirmation::{CONFIRMED_MS, is_oauth_app};
 use crate::accounts::factors::{self, FactorsRow};
 use crate::accounts::grants::dismissal::Given;
 use crate::accounts::identities::Identity;
@@ -80,7 +80,7 @@ pub(crate) fn require_recent<V: View>(context: &Context<'_, V>) -> Result<Doubt,
     let (token, _) = who.session.ok_or(AccountRefusal::OnlyInPage)?;
     let session = read.row(at::Session { token })?.ok_or(Refusal::NoSession)?;
     let (terms, doubts) = (session.terms.0, session.doubts.0);
-    if terms.is_key || session.grantor.0.is_some() || session.service.0.is_some() || is_app(&read, who)? {
+    if terms.is_key || session.grantor.0.is_some() || session.service.0.is_some() || is_oauth_app(&read, who)? {
         return Err(AccountRefusal::OnlyInPage.into());
     }
     let (user, now_ms) = (who.id, context.now_ms());

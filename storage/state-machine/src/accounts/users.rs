@@ -613,7 +613,8 @@ pub(super) fn update_keeping<V: View>(
     }
     patch(&mut row.email, email);
     // Users sign in with their name or their address.
-    if (row.name != before.name || row.email != before.email) && confirmation::is_app(&context.read(), &context.caller)?
+    if (row.name != before.name || row.email != before.email)
+        && confirmation::is_oauth_app(&context.read(), &context.caller)?
     {
         return Err(AccountRefusal::OnlyInPage.into());
     }

@@ -15,11 +15,10 @@ use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
 use crate::engine::rows::MessageHead;
 use crate::engine::version::SANCTIONS;
+use crate::limits::MESSAGE_REVISIONS_MAX;
 
 /// The length of an edit's `body`, which only clients that do not know edits show.
 const EDIT_FALLBACK_BYTES_MAX: usize = 200;
-/// A message has at most this many edits.
-const EDITS_READ_MAX: usize = 1000;
 /// What clients show in place of a deleted file.
 const DELETED_FILE: &str = "A deleted file";
 const _: () = assert!(MESSAGE_FILES_MAX as u64 <= PARTS);
@@ -150,7 +149,11 @@ pub(super) fn forget_file<V: View>(
         context.put(key, &OriginalRow::Event(sent));
     }
     let [from, to] = [Point::START, Point::END].map(|point| related_key(room, seq, Relation::Edit, point));
-    for (key, mut edit) in context.read().unrestricted().rows(from..to, true, EDITS_READ_MAX)? {
+    for (key, mut edit) in context
+        .read()
+        .unrestricted()
+        .rows(from..to, true, MESSAGE_REVISIONS_MAX)?
+    {
         let before = room_state::parse(&edit.content);
         if let Some(kept) = without_file(&before["m.new_content"], &uri)
             && let Some(target) = point_of(&context.read(), room, seq)?

@@ -32,7 +32,7 @@ pub(crate) fn check_command<V: View + ?Sized>(
         Command::PutSigningKeys(_) => devices::is_confirmed(read, who)?,
         // The person has typed their password or a code into the app.
         Command::ConfirmSession(_) | Command::ChangePassword(_) | Command::ChangePasswordKeepingDevices(_) => {
-            !confirmation::is_app(read, who)?
+            !confirmation::is_oauth_app(read, who)?
         }
         _ => false,
     })
@@ -52,7 +52,7 @@ pub(crate) fn check_person<V: View + ?Sized>(read: &Reader<'_, V>, who: &Authent
 
 /// With single sign-on, the person authenticates in the app. With OAuth, they use the account page instead.
 fn has_person<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller) -> Result<bool, Fatal> {
-    Ok(!confirmation::is_app(read, who)? && devices::is_confirmed(read, who)?)
+    Ok(!confirmation::is_oauth_app(read, who)? && devices::is_confirmed(read, who)?)
 }
 
 fn is_chat(command: &Command) -> bool {

@@ -3,7 +3,7 @@
 //! The rules know a code only by its hash. That hash also covers the client, its redirect URI and its PKCE challenge.
 
 use super::{EditDevices, LABEL_PREFIX, session_label};
-use crate::accounts::confirmation::{self, CONFIRMED_MS};
+use crate::accounts::confirmation::CONFIRMED_MS;
 use crate::accounts::factors;
 use crate::accounts::issuers::logout;
 use crate::accounts::refusal::AccountRefusal;
@@ -110,13 +110,24 @@ impl Rules for Approve {
 }
 
 /// Returns the caller's session if it may approve. A stolen or lent session must not become lasting access.
+///
+/// This rule is released, so `in_person::require_recent` cannot replace it. That also weighs doubts, and accepts the
+/// confirmation of a device.
 fn check_approver<V: View>(context: &Context<'_, V>) -> Result<TokenHash, Stop> {
     let (token, _) = context.caller.session.ok_or(Refusal::AskedWithoutSession)?;
     let session = sessions::require_valid(context, token)?;
-    if (session.device.as_ref()).is_some_and(|label| label.starts_with(LABEL_PREFIX)) {
+    let is_device = (session.device.as_ref()).is_some_and(|label| label.starts_with(LABEL_PREFIX));
+    let terms = session.terms.0;
+    if is_device || terms.is_key || session.grantor.0.is_some() || session.service.0.is_some() {
         return Err(AccountRefusal::OnlyInPage.into());
     }
-    confirmation::check_recent(context, &session).map(|()| token)
+    let has_factor = factors::of_user(&context.read(), session.user)?.is_some();
+    let is_new = context.wall_ms.saturating_sub(session.created_at_ms) < CONFIRMED_MS;
+    let is_recent = is_new || terms.confirmed_until_ms > context.now_ms();
+    match is_recent && (terms.is_verified || !has_factor) {
+        true => Ok(token),
+        false => Err(AccountRefusal::ConfirmationNeeded { has_factor }.into()),
+    }
 }
 
 fn add_code<V: View>(context: &mut Context<'_, V>, hash: TokenHash, approver: TokenHash) -> Result<(), Fatal> {

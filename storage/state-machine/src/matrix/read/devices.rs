@@ -2,7 +2,7 @@
 
 use super::Snapshot;
 use crate::access::event_ids::Point;
-use crate::accounts::confirmation::is_app;
+use crate::accounts::confirmation::is_oauth_app;
 use crate::accounts::factors;
 use crate::accounts::grants::{Delegation, Grant, Kind};
 use crate::engine::prelude::*;
@@ -121,7 +121,7 @@ impl Snapshot<'_> {
             has_password: read.user(user)?.password_hash.is_some(),
             has_factor: factors::of_user(read, user)?.is_some(),
             has_identity: read.first(&KeyGroup::of::<at::UserIdentity>(user))?.is_some(),
-            is_oauth: is_app(read, &self.who)?,
+            is_oauth: is_oauth_app(read, &self.who)?,
             session: self.who.session.map(|(_, began)| (began, confirmed_until_ms)),
         })
     }
