@@ -57,7 +57,7 @@ pub use self::devices::keys::{ClaimKeys, ClaimedKeys, PublicKey, UploadKeys, sig
 #[doc(hidden)]
 pub use self::devices::oauth::{AppCode, Approve, OAUTH, RedeemCode};
 #[doc(hidden)]
-pub use self::devices::replay::{EndReplayedSession, ShownToken};
+pub use self::devices::replay::{EndReplayedSession, IsTokenOld, ShownToken};
 pub use self::devices::to_device::{SendToDevices, SentToDevices};
 pub use self::devices::{EditDevices, NoteSync, session_label};
 pub use self::directory::{PublishRoom, PutAlias};

@@ -137,7 +137,7 @@ async fn renew(call: &Call<'_>, form: &Form) -> Result<Value, Error> {
 pub(crate) async fn revoke(call: &Call<'_>) -> Reply {
     let form = Form::of(call);
     let shown = form.get("token")?;
-    let attempt = |context| async move { refresh::session_of(call.service, &context, shown).await };
+    let attempt = |context| async move { refresh::session_to_revoke(call.service, &context, shown).await };
     if let Some(session) = call.retry(call.anonymous(), attempt).await? {
         end(call, session).await?;
     }

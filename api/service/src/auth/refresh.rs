@@ -7,7 +7,7 @@ use quorate_state_machine::accounts::sessions::apps::{APPS, App};
 use quorate_state_machine::accounts::sessions::refresh::{IsPairUsed, NewPair, RefreshSession};
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::engine::version::GetVersion;
-use quorate_state_machine::matrix::ShownToken;
+use quorate_state_machine::matrix::{IsTokenOld, ShownToken};
 
 use super::{sealed, token};
 use crate::context::Context;
@@ -88,17 +88,38 @@ pub async fn exchange(
 /// Returns the token if it is an old refresh token of a session. Ask once, when the request arrives: while a request waits
 /// out an outage, its client may have repeated it at another node, and may already use the answer.
 pub async fn find_replay(service: &Service, context: &Context<'_>, shown: &str) -> Option<ShownToken> {
+    let asked = question_about(service, shown)?;
+    let is_old = service.query_as_root(context, asked, Level::Linearizable).await;
+    is_old.ok()??.then_some(asked.shown)
+}
+
+/// Like `session_of`, and also for a refresh token of any age. A client that signs out may hold an old one.
+pub async fn session_to_revoke(
+    service: &Service,
+    context: &Context<'_>,
+    shown: &str,
+) -> Result<Option<TokenHash>, Error> {
+    if let Some(asked) = question_about(service, shown)
+        && (service.query_as_root(context, asked, Level::Linearizable).await?).is_some()
+    {
+        return Ok(Some(asked.shown.session));
+    }
+    session_of(service, context, shown).await
+}
+
+/// Returns `None` unless the text has the form of a refresh token.
+fn question_about(service: &Service, shown: &str) -> Option<IsTokenOld> {
     let shown = ShownToken {
         session: token::claimed_session(shown)?,
         token: token::hash(shown),
         family: token::hash(token::family(shown)?),
     };
-    let is_old = service.query_as_root(context, shown, Level::Linearizable).await;
-    is_old.ok()?.then_some(shown)
+    let now_ms = service.replica.status().elapsed_ms;
+    Some(IsTokenOld { shown, now_ms })
 }
 
 /// Returns the key of the session that has this access or refresh token. An expired access token counts.
-pub async fn session_of(service: &Service, context: &Context<'_>, shown: &str) -> Result<Option<TokenHash>, Error> {
+async fn session_of(service: &Service, context: &Context<'_>, shown: &str) -> Result<Option<TokenHash>, Error> {
     let Some(session) = token::claimed_session(shown) else {
         return Ok(None);
     };

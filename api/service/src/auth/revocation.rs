@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
-use quorate_state_machine::{Caller, GetPosition, Rejection, Topic};
+use futures::future::{BoxFuture, select_all};
+use quorate_state_machine::accounts::sessions::topics::GetGrantTopics;
+use quorate_state_machine::{Caller, Rejection, Topic};
 
 use crate::error::Error;
 use crate::replica::{Level, ReadOptions, ReplicaError, SharedReplica};
@@ -18,34 +19,42 @@ pub fn session_ended(service: &Service, caller: &Caller) -> BoxFuture<'static, E
     };
     let (replica, timeout) = (Arc::clone(&service.replica), service.limits.request_timeout);
     Box::pin(async move {
-        let mut hints = replica.watch(Topic::Session(token));
-        let mut grants = replica.watch(Topic::grants());
+        let mut topics = Vec::new();
         loop {
-            // Clear the change notification before the query. The query sees earlier changes, and later changes wake
-            // this loop, so none is missed.
-            hints.mark_unchanged();
-            grants.mark_unchanged();
-            if let Some(rejection) = refusal_of(&replica, timeout, Caller::Session(token)).await {
-                return Error::refused(rejection);
+            // Watch before the query. The query sees earlier changes, and later changes wake this loop, so none is
+            // missed.
+            let watched = topics.iter().copied().chain([Topic::Session(token)]);
+            let mut hints: Vec<_> = watched.map(|topic| replica.watch(topic)).collect();
+            for hint in &mut hints {
+                hint.mark_unchanged();
             }
-            let woken = tokio::select! {
-                woken = hints.changed() => woken,
-                woken = grants.changed() => woken,
-            };
-            if woken.is_err() {
+            match topics_of(&replica, timeout, Caller::Session(token)).await {
+                Some(Err(rejection)) => return Error::refused(rejection),
+                Some(Ok(current)) if current != topics => {
+                    topics = current;
+                    continue;
+                }
+                _ => {}
+            }
+            let changes = hints.iter_mut().map(|hint| Box::pin(hint.changed()));
+            if select_all(changes).await.0.is_err() {
                 return Error::from_replica(ReplicaError::ShuttingDown, true, "");
             }
         }
     })
 }
 
-/// Returns why the caller is refused. Returns `None` also if the node cannot read its own state, because streams detect
-/// that failure themselves.
-async fn refusal_of(replica: &SharedReplica, timeout: Duration, caller: Caller) -> Option<Rejection> {
+/// Returns the topics of the session's grant, or why the caller is refused. Returns `None` if the node cannot read its
+/// own state, because streams detect that failure themselves.
+async fn topics_of(
+    replica: &SharedReplica,
+    timeout: Duration,
+    caller: Caller,
+) -> Option<Result<Vec<Topic>, Rejection>> {
     let options = ReadOptions {
         deadline: std::time::Instant::now() + timeout,
         level: Level::Local,
         min_position: None,
     };
-    replica.ask(caller, GetPosition, options).await.ok()?.answer.err()
+    Some(replica.ask(caller, GetGrantTopics, options).await.ok()?.answer)
 }

@@ -10,12 +10,15 @@
 
 #[doc(hidden)]
 pub mod apps;
+mod grace;
 mod lifecycle;
 #[doc(hidden)]
 pub mod login_token;
 #[doc(hidden)]
 pub mod refresh;
 pub(crate) mod row;
+#[doc(hidden)]
+pub mod topics;
 #[doc(hidden)]
 pub mod typed_name;
 

@@ -6,7 +6,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::bus::consumers::Queue;
 use crate::feeds::changes::ChangeKind;
-use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash};
+use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
 use crate::lists::touched::Touched;
 #[doc(hidden)]
 pub use crate::released::event_names::*;
@@ -183,10 +183,19 @@ pub enum Topic {
 }
 
 impl Topic {
-    /// Returns the topic for the end of a grant from which any number of sessions may derive.
-    #[doc(hidden)]
-    pub fn grants() -> Self {
+    /// Returns the topic for switching the policy's `strict_grants` on.
+    pub(crate) fn strict_grants() -> Self {
         Self::named("grants", "")
+    }
+
+    /// Returns the topic for the end of what one key has made.
+    pub(crate) fn made_by_key(key: Revision) -> Self {
+        Self::named("made by key", &key.to_string())
+    }
+
+    /// Returns the topic for the end of what all older revoked keys of a user have made.
+    pub(crate) fn made_by_old_keys(user: UserId) -> Self {
+        Self::named("made by old keys", &user.0.to_string())
     }
 
     /// Returns the topic for any visible change of the named lock.

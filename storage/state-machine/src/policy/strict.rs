@@ -42,7 +42,7 @@ impl Rules for UpdateStrictPolicy {
         if policy.strict_grants.0 && !before.strict_grants.0 {
             // The leader makes the existing devices exclusive.
             context.put_invisible(at::AddressBackfill {}, &AddressBackfillRow(UserId(0)));
-            context.wake(Topic::grants());
+            context.wake(Topic::strict_grants());
         }
         Ok(Applied::new(policy))
     }

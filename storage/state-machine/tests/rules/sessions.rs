@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use proptest::collection::vec;
 use proptest::prelude::*;
+use quorate_state_machine::accounts::sessions::topics::GetGrantTopics;
 use quorate_state_machine::engine::codec::{Kind, decode};
 use quorate_state_machine::engine::keys::{Expiring, Key, at};
 use quorate_state_machine::limits::{TICK_SWEPT_MAX, USER_SESSIONS_MAX};
@@ -13,6 +14,7 @@ use quorate_state_machine::{
     Revision, Tick, TokenHash, Topic, UserId, VERSION_MAX,
 };
 
+use crate::bus::run;
 use crate::random::{Entry, history};
 use crate::world::{PASSWORD_HASH, World, create_user, root};
 
@@ -217,4 +219,38 @@ fn many_that_expire_together_take_several_sweeps() {
         world.apply(later, &root(Command::Tick(Tick))).response.unwrap();
         assert_eq!(sessions(&world).len(), left);
     }
+}
+
+#[test]
+fn the_end_of_a_grant_wakes_only_the_sessions_that_can_depend_on_it() {
+    let mut world = World::default();
+    for line in [
+        "raise-version 7",
+        "create-user ada",
+        "update-user ada role=admin",
+        "add-key ada first 1",
+        "add-key ada second 2",
+        "create-user ben password_hash=hash",
+        "sign-in ben 3",
+        "@!1 open-session ben 4",
+        "@!2 open-session ben 5",
+        "open-session ben 6",
+    ] {
+        run(&mut world, 0, line).response.unwrap();
+    }
+    let woken_by = |world: &mut World, line: &str| {
+        let watched = [3, 4, 5, 6].map(|number| {
+            let caller = crate::scripts::envelope(&format!("@!{number} tick")).caller;
+            (number, world.query(caller, GetGrantTopics).answer.unwrap_or_default())
+        });
+        let Outcome { response, topics, .. } = run(world, 0, line);
+        response.unwrap();
+        let woken = watched
+            .iter()
+            .filter(|(_, own)| own.iter().any(|it| topics.contains(it)));
+        woken.map(|(number, _)| *number).collect::<Vec<_>>()
+    };
+    assert_eq!(woken_by(&mut world.clone(), "RevokeKeyAndGrants ada 3"), [4]);
+    assert_eq!(woken_by(&mut world, "strict-grants true"), [4, 5]);
+    assert_eq!(woken_by(&mut world, "revoke-key ada 4"), [5]);
 }

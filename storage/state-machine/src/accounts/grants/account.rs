@@ -5,13 +5,12 @@ use crate::accounts::{factors, sessions};
 use crate::engine::account_state::AccountState;
 use crate::engine::prelude::*;
 use crate::entity::UserRole;
-use crate::lists::events::Topic;
 
 /// Ends all that was made in the user's name so far, except sessions and their devices. Takes no revision.
 pub(crate) fn end_all<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let rev = context.rev;
     change(context, user, |state| state.ended_before = rev)?;
-    wake(context, user)
+    sessions::wake_all(context, user)
 }
 
 /// Call it after the user has got a password or an identity.
@@ -87,7 +86,7 @@ pub(super) fn set_closed<V: View>(context: &mut Context<'_, V>, user: UserId, wh
     if before.map(|(_, rest)| rest) != why {
         let closed = why.map(|rest| (context.rev, rest));
         change(context, user, |state| state.closed = closed)?;
-        wake(context, user)?;
+        sessions::wake_all(context, user)?;
     }
     Ok(())
 }
@@ -104,16 +103,4 @@ pub(super) fn change<V: View>(
         context.put_invisible(at::User { user }, &account);
     }
     Ok(())
-}
-
-/// Makes the open streams of the user's keys check their grants again, and those of sessions that these keys opened.
-pub(super) fn wake<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
-    if context
-        .read()
-        .first(&KeyGroup::of::<at::GrantedSession>(user))?
-        .is_some()
-    {
-        context.wake(Topic::grants());
-    }
-    sessions::wake_all(context, user)
 }

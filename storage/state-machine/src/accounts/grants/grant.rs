@@ -87,6 +87,10 @@ impl Grant {
         }
     }
 
+    pub(crate) fn sources(&self) -> &[Source] {
+        &self.sources
+    }
+
     /// Returns the nearest source.
     pub(crate) fn source(&self) -> Source {
         match self.sources.last() {

@@ -3,11 +3,12 @@
 //! Programs replace their keys and keep their hooks. So a thing outlives its key, unless the policy has `strict_grants`
 //! or the key was revoked with [`RevokeKeyAndGrants`].
 
-use super::{GRANTS, account};
+use super::GRANTS;
 use crate::accounts::bot_keys::RevokeKey;
 use crate::accounts::sessions::row::SessionRow;
 use crate::accounts::sessions::target_user;
 use crate::engine::prelude::*;
+use crate::lists::events::Topic;
 use crate::policy;
 
 /// The maximum number of a user's ended keys that are listed. Beyond it, the oldest leaves the list, and then counts
@@ -81,10 +82,12 @@ pub(crate) fn end_made_by<V: View>(context: &mut Context<'_, V>, user: UserId, k
         ended.keys.insert(index, key);
         if ended.keys.len() > ENDED_MAX {
             ended.through = ended.through.max(ended.keys.remove(0));
+            context.wake(Topic::made_by_old_keys(user));
         }
         context.put_invisible(at::EndedKeys { user }, &ended);
     }
-    account::wake(context, user)
+    context.wake(Topic::made_by_key(key));
+    Ok(())
 }
 
 /// Call it when a session or key ends. What ends under `strict_grants` stays ended if the policy is relaxed later.

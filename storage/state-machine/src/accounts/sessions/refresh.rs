@@ -2,8 +2,10 @@
 //!
 //! The node forgets the token with which such a session began. Its hash remains the session's key, so a refresh changes
 //! nothing that belongs to the session. A refresh token works until a newer pair is used, because an answer can be lost.
+//! From cluster version 7 it then has a [grace](super::grace).
 
 use super::apps::{self, APPS, App};
+use super::grace::{GRACE_MS, ReplacedTokens};
 use super::lifecycle::{require_valid, store};
 use super::row::SessionRow;
 use crate::accounts::one_time::check_root;
@@ -28,6 +30,7 @@ pub(crate) struct Rotation {
     pub(crate) client: Option<TokenHash>,
     /// The time on the replicated clock beyond which nothing prolongs the session.
     pub(crate) latest_end_ms: Option<u64>,
+    replaced: Since<7, ReplacedTokens>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -38,6 +41,35 @@ struct Pair {
     /// `None` once a newer pair has been used.
     refresh: Option<TokenHash>,
     is_used: bool,
+    /// When the pair was given out, on the replicated clock.
+    issued_ms: Since<7, u64>,
+    stage: Since<7, Stage>,
+}
+
+/// What has become of a pair's refresh token.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+enum Stage {
+    /// A pair from before cluster version 7 counts as exchanged too.
+    #[default]
+    Exchanged,
+    New,
+    /// It is new, and another new one was given out at about the same time.
+    Twin,
+}
+
+impl Pair {
+    /// Takes the refresh token away, and begins its grace.
+    fn replace<V: View>(&mut self, context: &Context<'_, V>, replaced: &mut ReplacedTokens) {
+        if let Some(token) = self.refresh.take()
+            && context.version >= APPS
+        {
+            replaced.add(token, self.stage.0 == Stage::Twin, context.now_ms());
+        }
+    }
+
+    fn is_new_at(&self, at_ms: u64) -> bool {
+        self.refresh.is_some() && self.stage.0 != Stage::Exchanged && at_ms < self.issued_ms.0.saturating_add(GRACE_MS)
+    }
 }
 
 impl Rotation {
@@ -49,18 +81,42 @@ impl Rotation {
         self.pairs.iter().map(|pair| pair.access)
     }
 
-    pub(crate) fn accepts(&self, refresh: TokenHash) -> bool {
-        self.pairs.iter().any(|pair| pair.refresh == Some(refresh))
+    /// Returns whether an honest client may show this refresh token now.
+    pub(crate) fn expects(&self, refresh: TokenHash, now_ms: u64) -> bool {
+        self.pairs.iter().any(|pair| pair.refresh == Some(refresh)) || self.replaced.0.excuses(refresh, now_ms)
     }
 
-    /// Revokes the older refresh tokens. Newer ones stay, because a client may have refreshed twice at once.
-    fn note_use(&mut self, access: TokenHash) {
+    /// Replaces the older refresh tokens. Newer ones and twins stay, because a client may have refreshed twice at once,
+    /// and may have stored either answer.
+    fn note_use<V: View>(&mut self, context: &Context<'_, V>, access: TokenHash) {
         if let Some(used) = self.pairs.iter().position(|pair| pair.access == access) {
+            let issued_ms = self.pairs[used].issued_ms.0;
             for pair in &mut self.pairs[..=used] {
                 pair.is_used = true;
-                pair.refresh = pair.refresh.filter(|_| pair.access == access);
+                if pair.access != access && !pair.is_new_at(issued_ms) {
+                    pair.replace(context, &mut self.replaced.0);
+                }
             }
         }
+    }
+
+    /// Accepts a refresh token, and makes room for a new pair.
+    fn exchange<V: View>(&mut self, context: &mut Context<'_, V>, shown: TokenHash) -> Result<(), Stop> {
+        let asker = self.pairs.iter().position(|pair| pair.refresh == Some(shown));
+        match asker {
+            Some(asker) => {
+                self.pairs[asker].stage.0 = Stage::Exchanged;
+                self.note_use(context, self.pairs[asker].access);
+            }
+            None if self.replaced.0.exchange(shown, context.now_ms()) => {}
+            None => return Err(Refusal::NoSession.into()),
+        }
+        if self.pairs.len() >= PAIRS_MAX {
+            let mut oldest = self.pairs.remove(usize::from(asker == Some(0)));
+            oldest.replace(context, &mut self.replaced.0);
+            revoke(context, oldest.access);
+        }
+        Ok(())
     }
 }
 
@@ -116,14 +172,10 @@ impl Rules for RefreshSession {
             start(context, self.session, self.pair, self.client, None)?;
             return Ok(answer);
         };
-        let asker = rotation.pairs.iter().find(|pair| pair.refresh == Some(shown));
-        let asker = asker.filter(|_| rotation.client == self.client);
-        let asker = asker.ok_or(Refusal::NoSession)?.access;
-        rotation.note_use(asker);
-        if rotation.pairs.len() >= PAIRS_MAX {
-            let oldest = usize::from(rotation.pairs[0].access == asker);
-            revoke(context, rotation.pairs.remove(oldest).access);
+        if rotation.client != self.client {
+            return Err(Refusal::NoSession.into());
         }
+        rotation.exchange(context, shown)?;
         if context.version >= APPS {
             session.family = self.family;
             session.app.0 = session.app.0.or(self.app.0);
@@ -163,14 +215,14 @@ impl Rules for NoteAccessToken {
         check_root(&context.caller)?;
         context.check_conditions(None)?;
         let (token, mut session) = find(&context.read(), self.0, context.now_ms())?.ok_or(Refusal::NoSession)?;
-        session.rotation.0.note_use(self.0);
+        session.rotation.0.note_use(context, self.0);
         context.put_invisible(at::Session { token }, &session);
         Ok(Applied::new(Changed))
     }
 }
 
 /// Returns whether the pair with this access or refresh token has been used, or `None` if the session has no such pair.
-/// An expired access token counts. Root only.
+/// An expired access token counts, and so does a refresh token that was replaced lately. Root only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct IsPairUsed {
     pub session: TokenHash,
@@ -192,8 +244,9 @@ impl TypedQuery for IsPairUsed {
         check_root(who)?;
         let has_token = |pair: &Pair| pair.access == self.token || pair.refresh == Some(self.token);
         let session = read.row(at::Session { token: self.session })?;
-        let pair = session.and_then(|session| session.rotation.0.pairs.into_iter().find(has_token));
-        Ok(pair.map(|pair| pair.is_used))
+        let Rotation { pairs, replaced, .. } = session.map(|it| it.rotation.0).unwrap_or_default();
+        let is_used = pairs.into_iter().find(has_token).map(|pair| pair.is_used);
+        Ok(is_used.or(replaced.0.contains(self.token).then_some(true)))
     }
 }
 
@@ -221,11 +274,17 @@ fn add<V: View>(
     new: NewPair,
 ) -> Result<(), Stop> {
     check_unused(context, new.access)?;
-    session.rotation.0.pairs.push(Pair {
+    let (pairs, now_ms, mut stage) = (&mut session.rotation.0.pairs, context.now_ms(), Stage::New);
+    for twin in pairs.iter_mut().filter(|pair| pair.is_new_at(now_ms)) {
+        (twin.stage.0, stage) = (Stage::Twin, Stage::Twin);
+    }
+    pairs.push(Pair {
         access: new.access,
-        expires_ms: Some(context.now_ms().saturating_add(new.ttl_ms)),
+        expires_ms: Some(now_ms.saturating_add(new.ttl_ms)),
         refresh: Some(new.refresh),
         is_used: false,
+        issued_ms: context.since(now_ms),
+        stage: context.since(stage),
     });
     context.put_invisible(at::AccessToken { token: new.access }, &AccessTokenRow(key));
     store(context, key, &session)

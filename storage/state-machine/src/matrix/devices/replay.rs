@@ -1,7 +1,7 @@
 //! Ends a session whose old refresh token was shown again. Two parties then have its tokens, and either may be a thief.
 //!
 //! All refresh tokens of a session begin with the same secret, their family. So an old token is recognised although the
-//! session does not store it, and a made-up one ends nothing.
+//! session does not store it, and a made-up one ends nothing. `accounts/sessions/grace.rs` says when a token becomes old.
 
 use crate::accounts::sessions;
 use crate::accounts::sessions::apps::APPS;
@@ -9,7 +9,7 @@ use crate::accounts::sessions::row::SessionRow;
 use crate::engine::prelude::*;
 use crate::matrix::pushers;
 
-/// A refresh token that a client has shown. As a query, it asks whether the token is an old one. Root only.
+/// A refresh token that a client has shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ShownToken {
     pub session: TokenHash,
@@ -19,15 +19,27 @@ pub struct ShownToken {
 }
 
 impl ShownToken {
-    /// Returns the session if the token is an old one of it.
-    fn replays<V: View + ?Sized>(self, read: &Reader<'_, V>) -> Result<Option<SessionRow>, Fatal> {
+    /// Returns the session if it has given out this token.
+    fn session<V: View + ?Sized>(self, read: &Reader<'_, V>) -> Result<Option<SessionRow>, Fatal> {
         let session = read.row(at::Session { token: self.session })?;
-        Ok(session.filter(|it| it.family.0 == Some(self.family) && !it.rotation.0.accepts(self.token)))
+        Ok(session.filter(|it| it.family.0 == Some(self.family)))
+    }
+
+    fn is_old_in(self, session: &SessionRow, now_ms: u64) -> bool {
+        !session.rotation.0.expects(self.token, now_ms)
     }
 }
 
-impl TypedQuery for ShownToken {
-    type Answer = bool;
+/// Returns whether a token is old, or `None` if its session is over or has not given it out. Root only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct IsTokenOld {
+    pub shown: ShownToken,
+    /// The node's estimate of the replicated clock. The stored time stands still while nobody writes.
+    pub now_ms: u64,
+}
+
+impl TypedQuery for IsTokenOld {
+    type Answer = Option<bool>;
 
     fn may_take_long(&self) -> bool {
         false
@@ -37,9 +49,10 @@ impl TypedQuery for ShownToken {
         Ok(())
     }
 
-    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<bool, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Option<bool>, Stop> {
         PrivilegedAction::SignIn.only_if(who.is_root())?;
-        Ok(self.replays(read)?.is_some())
+        let Self { shown, now_ms } = *self;
+        Ok(shown.session(read)?.map(|session| shown.is_old_in(&session, now_ms)))
     }
 }
 
@@ -66,7 +79,9 @@ impl Rules for EndReplayedSession {
         PrivilegedAction::SignIn.only_if(context.caller.is_root())?;
         context.check_conditions(None)?;
         let token = self.0.session;
-        if let Some(session) = self.0.replays(&context.read())? {
+        if let Some(session) = self.0.session(&context.read())?
+            && self.0.is_old_in(&session, context.now_ms())
+        {
             if let Some(own) = context.read().row(at::DeviceToken { token })? {
                 pushers::remove_where(context, session.user, |pusher| pusher.device == own.device)?;
             }
@@ -78,6 +93,6 @@ impl Rules for EndReplayedSession {
 
 /// Returns the user whose session a command would end.
 pub(crate) fn audit_subject<V: View>(read: &Reader<'_, V>, shown: ShownToken) -> Result<Option<AuditDetail>, Fatal> {
-    let user = shown.replays(read)?.map(|session| read.user(session.user));
+    let user = shown.session(read)?.map(|session| read.user(session.user));
     Ok(user.transpose()?.map(|user| AuditDetail::User(user.name)))
 }
