@@ -15,7 +15,7 @@ from Crypto.Signature import eddsa
 
 from devices import CrossSigning
 from integrations import PASSWORD, URLS, Nodes, Recorder, add_second_factor, refusal, token
-from oauth.plain_app import INVALID_GRANT, App, encode, error, is_signed_in, page_of, register
+from oauth.plain_app import INVALID_GRANT, REFRESHES_UNTIL_OLD, App, encode, error, is_signed_in, page_of, register
 from people import CLIENT, HTTP, User, ok
 
 from local_nodes import WAIT_S, until
@@ -250,17 +250,23 @@ def test_a_block_holds_for_both_ways_to_sign_in(nodes, issuer):
     nodes.catch_up()
 
 
-def test_an_old_refresh_token_ends_the_session_of_an_app(issuer):
+@pytest.mark.parametrize("is_revoked", [False, True])
+def test_an_old_refresh_token_ends_the_session_of_an_app(issuer, is_revoked):
     app = App()
     app.sign_in(issuer.page(unique("ada")))
-    old, _, app.tokens = app.tokens, ok(app.refresh()), ok(app.refresh())
-    access = ok(app.refresh())["access_token"]
+    old = app.tokens
+    for _ in range(REFRESHES_UNTIL_OLD):
+        app.tokens = ok(app.refresh())
+    access = app.tokens["access_token"]
     phone = User("", access, URLS[2])
     # Anybody who has seen an access token knows the end of a refresh token.
-    app.tokens = {"refresh_token": f"qrt_{access[4:]}"}
-    assert (error(app.refresh()), is_signed_in(phone)) == (INVALID_GRANT, True)
-    app.tokens = old
-    assert (error(app.refresh()), is_signed_in(phone)) == (INVALID_GRANT, False)
+    for tokens, stays in [({"refresh_token": f"qrt_{access[4:]}"}, True), (old, False)]:
+        app.tokens = tokens
+        if is_revoked:
+            ok(app.post("revoke", token=app.tokens["refresh_token"]))
+        else:
+            assert error(app.refresh()) == INVALID_GRANT
+        assert is_signed_in(phone) == stays
 
 
 def test_the_issuer_is_offered():
@@ -361,14 +367,19 @@ def test_the_audit_records_a_confirmation_at_the_issuer(folder, issuer):
 def test_the_issuer_does_not_stand_in_for_a_second_factor(nodes, issuer):
     person = unique("ada")
     add_second_factor(issuer.page(person))
-    ada = issuer.sign_in(person)
-    ok(issuer.confirm(person, delete_devices(ada).json()["session"]))
+    ada, page = issuer.sign_in(person), issuer.page(person)
+    # This gives the page's session a device. It is no app, so only the missing factor can refuse it.
+    ok(page.request("POST", f"{CLIENT}/keys/upload", {}))
+    for user in (ada, page):
+        ok(issuer.confirm(person, delete_devices(user).json()["session"]))
     for method, path, body in [
         ("DELETE", "/v1/me/totp", None),
         ("POST", "/v1/me/recovery-codes", {}),
         ("POST", f"/v1/users/{person}/keys", {"name": "lasting"}),
     ]:
         assert is_refused_as_app(ada.request(method, path, body))
+        response = page.request(method, path, body)
+        assert (response.status_code, response.json()["cause"]) == (403, "confirmation")
 
     ok(nodes.root.request("PATCH", f"/v1/users/{person}", {"password": PASSWORD}))
     ada = issuer.sign_in(person)

@@ -11,6 +11,8 @@ OAUTH = "/_matrix/oauth"
 BACK = "https://app.example/back?tab=1"
 ANYBODY = User("", None, URLS[1])
 INVALID_GRANT = (400, "invalid_grant")
+# After this many refreshes, a refresh token is old although its grace has not passed.
+REFRESHES_UNTIL_OLD = 10
 
 
 def encode(data):

@@ -1,8 +1,7 @@
 """Refresh, login, OpenID and registration tokens, and what keeps a session alive."""
 
-import pytest
-
 from devices import FORBIDDEN, OWN_URL, PASSWORD, Device, enable_matrix, error_of, own_node
+from oauth.plain_app import REFRESHES_UNTIL_OLD
 from people import CLIENT, CLIENT_V1, HTTP, ROOT, User, ok, text
 
 from local_nodes import until
@@ -39,30 +38,37 @@ def test_a_refresh_keeps_the_session_and_survives_a_lost_answer():
     assert (desk.status(), refresh(third).json()["soft_logout"]) == ("signed out", False)
 
 
-@pytest.mark.parametrize("replayed", [0, 1])
-def test_an_old_refresh_token_ends_the_session_and_keeps_the_device(replayed):
+def test_an_old_refresh_token_ends_the_session_and_keeps_the_device():
     ada = Device.of_new_user("ada", password=PASSWORD)
-    first = ok(ada.login(refresh_token=True))
-    lost, second = ok(refresh(first)), ok(refresh(first))
-    third = ok(refresh(second))
-    assert error_of(refresh([first, lost][replayed])) == UNKNOWN
-    assert (error_of(refresh(third)), refresh(third).json()["soft_logout"]) == (UNKNOWN, True)
+    first = last = ok(ada.login(refresh_token=True))
+    for _ in range(REFRESHES_UNTIL_OLD):
+        last = ok(refresh(last))
+    assert error_of(refresh(first)) == UNKNOWN
+    assert (error_of(refresh(last)), refresh(last).json()["soft_logout"]) == (UNKNOWN, True)
 
 
 def test_using_an_access_token_makes_the_earlier_refresh_token_old():
     ada = Device.of_new_user("ada", password=PASSWORD)
     first = ok(ada.login(refresh_token=True))
-    # The use is recorded in the background. Until then, each attempt gets a pair and uses it.
+    # The use is recorded in the background. Until the token is old, each attempt gets a pair and uses it.
     until(lambda: (again := refresh(first)).status_code == 401 or not holder(ada, ok(again)).get("/v1/me"))
+    assert error_of(refresh(first)) == UNKNOWN
 
 
-def test_a_client_that_refreshed_twice_at_once_may_keep_the_later_answer():
+def test_a_refresh_token_is_still_served_just_after_its_successor_was_used():
     ada = Device.of_new_user("ada", password=PASSWORD)
     first = ok(ada.login(refresh_token=True))
-    earlier, later = ok(refresh(first)), ok(refresh(first))
-    ok(refresh(earlier))
-    ok(refresh(later))
-    assert error_of(refresh(earlier)) == UNKNOWN
+    third = ok(refresh(ok(refresh(first))))
+    for pair in (ok(refresh(first, URLS[2])), third):
+        assert holder(ada, pair).get("/v1/me")["user"] == ada.name
+
+
+def test_a_client_that_refreshed_twice_at_once_may_keep_either_answer():
+    ada = Device.of_new_user("ada", password=PASSWORD)
+    for order in (list, reversed):
+        first = ok(ada.login(refresh_token=True))
+        for answer in order([ok(refresh(first)), ok(refresh(first))]):
+            assert holder(ada, ok(refresh(answer))).get("/v1/me")["user"] == ada.name
 
 
 def test_a_login_token_needs_the_password_and_works_once():

@@ -3,17 +3,20 @@
 use std::time::Duration;
 
 use axum::Router;
+use futures::FutureExt;
 use quorate_api::{ApiConfig, serve_with};
 use quorate_client::wire::JwtSession;
 use quorate_client::{Client, Options};
 use quorate_service::Service;
 use quorate_service::auth::issuers::{Condition, IssuerOptions};
+use quorate_service::auth::{revocation, token};
 use quorate_service::config::ServiceOptions;
+use quorate_state_machine::Caller;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
 use super::identities::{ISSUER, issuer, jwt};
-use crate::harness::{Node, ask};
+use crate::harness::{Node, ask, with_timeout};
 
 /// Opens a session of ann. Returns its `Authorization` header, and a link that it has made.
 async fn session_with_link(node: &Node) -> (String, String) {
@@ -99,6 +102,25 @@ async fn what_a_key_has_made_ends_with_it_on_request() {
         let posted = node.post(url.path(), json!({"text": "hello"})).await;
         assert_eq!(posted.status.is_success(), is_kept, "{posted:?}");
     }
+}
+
+#[tokio::test]
+async fn the_stream_of_a_session_ends_with_the_key_that_opened_it() {
+    let node = Node::with_fixtures().await;
+    let promoted = node.send("PATCH", "/v1/users/ann", &[], json!({"role": "admin"}).to_string());
+    promoted.await.expect(200);
+    let bearer = key_of(&node, "ann").await;
+    let headers = [("authorization", bearer.as_str())];
+    let opened = node.send("POST", "/v1/users/bob/sessions", &headers, "{}").await;
+    let caller = Caller::Session(token::hash(opened.expect(201).json()["token"].as_str().unwrap()));
+    let service = Service::start_with(node.replica.clone(), ApiConfig::default(), ServiceOptions::default());
+    let mut ended = revocation::session_ended(&service, &caller);
+    assert!((&mut ended).now_or_never().is_none());
+
+    let keys = node.get("/v1/users/ann/keys").await.json();
+    let path = format!("/v1/users/ann/keys/{}?end_grants=true", keys["keys"][0]["key"]);
+    node.send_empty("DELETE", &path, &[]).await.expect(204);
+    with_timeout(ended).await;
 }
 
 #[tokio::test]
