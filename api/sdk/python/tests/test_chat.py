@@ -201,6 +201,25 @@ def test_access_is_listed_and_ended_and_a_removal_leaves_none(root, ada, bob, ro
     assert [one["role"] for one in bob.room(room.name).members()] == ["owner"]
 
 
+def test_what_a_former_admin_has_set_is_taken_over(root, ada, bob):
+    admin, user = ada.me()["user"], bob.me()["user"]
+
+    def is_at_risk():
+        return any(one.get("user") == user for one in root.policy_dependents())
+
+    root.request("PATCH", f"/v1/users/{admin}", {"role": "admin"})
+    root.take_over(admin)
+    with pytest.raises(QuorateError) as refused:
+        root.take_over(unique("nobody"))
+    assert refused.value.code == "not_found"
+
+    ada.request("PATCH", f"/v1/users/{user}", {"role": "service"})
+    root.request("PATCH", f"/v1/users/{admin}", {"role": "user"})
+    assert is_at_risk()
+    root.take_over_from_former_admins()
+    assert not is_at_risk()
+
+
 def test_only_the_careful_client_asks_for_an_unencrypted_room(ada):
     def headers(client):
         return client._inner._api.build("POST", "/v1/rooms/lobby/messages", {"text": "Hello"}).headers

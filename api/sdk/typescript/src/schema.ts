@@ -2047,6 +2047,26 @@ export interface paths {
         patch: operations["changePolicyAdvice"];
         trace?: never;
     };
+    "/v1/policy/dependents": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List what `strict_grants` would end
+         * @description For admins and root. These are the passwords, identities and roles that former admins have set, and what was made with a key or by an admin that is gone. The list is empty if the field is on. A page may be short or empty, so go on while it has a `next_cursor`.
+         */
+        get: operations["listPolicyDependents"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/policy/invites": {
         parameters: {
             query?: never;
@@ -2065,6 +2085,26 @@ export interface paths {
          */
         put: operations["setInvitePolicy"];
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/policy/takeover": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Take over what former admins have set
+         * @description For admins and root. Their passwords, identities and roles then depend on you, so they stay when you turn `strict_grants` on. It is safe to repeat.
+         */
+        post: operations["takeOverFromFormerAdmins"];
         delete?: never;
         options?: never;
         head?: never;
@@ -4116,6 +4156,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/users/{user}/takeover": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Take over what an admin has set
+         * @description For admins and root. The passwords, identities and roles that this admin has set for others then depend on you. If your own role is among them, you may have to prove your identity first, with `POST /v1/me/confirmation`. It is safe to repeat.
+         */
+        post: operations["takeOver"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/ws": {
         parameters: {
             query?: never;
@@ -4155,8 +4215,8 @@ export interface components {
             /**
              * @description For a user: `session`, `app`, `key`, `matrix_device`, `device`, `pusher`, `hook`, `consumer`, `incoming_hook`,
              *     `invite_link`, `scheduled_message`, `digest`, `password_link`, `password`, `passkey`, `authenticator`, `identity`,
-             *     `email` or `login_room`. For a room: `hook`, `consumer`, `incoming_hook`, `invite_link`, `invitation`,
-             *     `default_room`, `login` or `join_rule`. Later releases may add kinds.
+             *     `email`, `login_room` or `invitation`. For a room: `hook`, `consumer`, `incoming_hook`, `invite_link`,
+             *     `invitation`, `default_room`, `login` or `join_rule`. Later releases may add kinds.
              */
             kind: string;
             name?: string;
@@ -4379,6 +4439,11 @@ export interface components {
             name: string;
         };
         BackupProblem: {
+            /**
+             * @description Present if the cluster is a restored copy that may not write to the place: `trial`, `predecessor_watched` (it
+             *     waits until the earlier cluster is silent) or `predecessor_writes` (it waits for an operator).
+             */
+            cause?: string;
             /** @description The cause, in English. */
             detail: string;
             node: number;
@@ -4762,9 +4827,9 @@ export interface components {
             seq: components["schemas"]["MessageSeq"];
             text: string;
         };
-        /** @description Something that another user or a room would lose with a user. */
+        /** @description Something that another user or a room would lose, with a user or by `strict_grants`. */
         Dependent: {
-            /** @description False for a token, which the person has seen. It ends in any case. */
+            /** @description True for a password, an identity, a role and a room. The others end in any case, and must be made again. */
             can_take_over: boolean;
             id: string;
             /** @description A kind of the user's list of access, such as `key` or `password`, or `role`, or `room` for a room's only owner. */
@@ -6367,6 +6432,8 @@ export interface components {
              *     `issuer_passwords`. Absent if no preset matches.
              */
             preset?: components["schemas"]["Preset"];
+            /** @description Whether an encrypted room refuses every message that is not encrypted, also from bots, hooks and Matrix clients. */
+            refuse_clear_text?: boolean;
             /** @description Whether a node that has had no leader for 8 s refuses the reads of users, and ends its streams. */
             require_leader?: boolean;
             /** @description The revision of the policy, or 0 if no policy was ever set. */
@@ -6412,6 +6479,7 @@ export interface components {
              *     fields of the patch are applied afterwards.
              */
             preset?: components["schemas"]["Preset"];
+            refuse_clear_text?: boolean;
             require_leader?: boolean;
             self_erasure?: components["schemas"]["SelfErasure"];
             strict_deletion?: boolean;
@@ -11541,6 +11609,33 @@ export interface operations {
             };
         };
     };
+    listPolicyDependents: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
+                level?: components["parameters"]["query-level"];
+                /** @description The maximum number of items to return. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
+                cursor?: components["parameters"]["query-cursor"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DependentList"];
+                };
+            };
+        };
+    };
     getInvitePolicy: {
         parameters: {
             query?: {
@@ -11579,6 +11674,27 @@ export interface operations {
                 "application/json": components["schemas"]["NewInvitePolicy"];
             };
         };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    takeOverFromFormerAdmins: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
         responses: {
             /** @description Success, with no body. */
             204: {
@@ -15338,6 +15454,30 @@ export interface operations {
         };
     };
     liftSuspension: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The user's name, percent-encoded. */
+                user: components["parameters"]["path-user"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    takeOver: {
         parameters: {
             query?: {
                 /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */

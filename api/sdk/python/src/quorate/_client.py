@@ -159,6 +159,18 @@ class AsyncQuorate:
         """Yields what others would lose if the user were removed. For admins."""
         return self._api.pages(f"/v1/users/{segment(user)}/dependents", "dependents")
 
+    async def take_over(self, user: str) -> None:
+        """Takes over the passwords, identities and roles that this admin has set, so that they outlast their role."""
+        await self._api.call("POST", f"/v1/users/{segment(user)}/takeover")
+
+    def policy_dependents(self) -> AsyncGenerator[models.Dependent, None]:
+        """Yields what would end if the policy's `strict_grants` were turned on now. For admins."""
+        return self._api.pages("/v1/policy/dependents", "dependents")
+
+    async def take_over_from_former_admins(self) -> None:
+        """Takes over the passwords, identities and roles among `policy_dependents`. For admins."""
+        await self._api.call("POST", "/v1/policy/takeover")
+
     async def remove_user(
         self, user: str, *, take_over: bool | None = None, owner: str | None = None
     ) -> models.Removal:

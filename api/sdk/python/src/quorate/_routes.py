@@ -22,6 +22,7 @@ WITHOUT_KEY = (
     "POST /v1/me/recovery-codes",
     "PUT /v1/me/totp",
     "POST /v1/me/totp/begin",
+    "POST /v1/policy/takeover",
     "PUT /v1/presence",
     "POST /v1/push/apps/{app}/test",
     "POST /v1/rooms/{room}/calls",
@@ -44,6 +45,7 @@ WITHOUT_KEY = (
     "POST /v1/users/{user}/password-reset",
     "POST /v1/users/{user}/removal",
     "POST /v1/users/{user}/sessions",
+    "POST /v1/users/{user}/takeover",
 )
 
 WITHOUT_LOCK = (
@@ -74,6 +76,7 @@ WITHOUT_LOCK = (
     "PUT /v1/me/email/digests",
     "POST /v1/me/passkeys/begin",
     "POST /v1/me/totp/begin",
+    "POST /v1/policy/takeover",
     "PUT /v1/presence",
     "POST /v1/push/apps/{app}/test",
     "POST /v1/rooms/{room}/messages/{seq}/append",
@@ -86,6 +89,7 @@ WITHOUT_LOCK = (
     "POST /v1/sign-in/{issuer}/logout",
     "DELETE /v1/users/{user}/access",
     "POST /v1/users/{user}/removal",
+    "POST /v1/users/{user}/takeover",
 )
 
 # The required fields of successful answers. `204` stands for that status.
@@ -217,8 +221,10 @@ ANSWERS = {
     "PATCH /v1/policy": "admin_second_factor confirm_password guest_issuers guests issuer_passwords password_chars_min rev users",
     "GET /v1/policy/advice": "advice patch rev",
     "PATCH /v1/policy/advice": "204",
+    "GET /v1/policy/dependents": "dependents",
     "GET /v1/policy/invites": "all_users default_rooms inviters",
     "PUT /v1/policy/invites": "204",
+    "POST /v1/policy/takeover": "204",
     "GET /v1/presence": "presence",
     "PUT /v1/presence": "204",
     "GET /v1/previews": "enabled",
@@ -347,4 +353,5 @@ ANSWERS = {
     "POST /v1/users/{user}/sessions": "expires_at token user",
     "DELETE /v1/users/{user}/suspension": "204",
     "PUT /v1/users/{user}/suspension": "204",
+    "POST /v1/users/{user}/takeover": "204",
 }

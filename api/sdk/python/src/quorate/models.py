@@ -148,6 +148,7 @@ class Backup(TypedDict):
 
 
 class BackupProblem(TypedDict):
+    cause: NotRequired[str]
     detail: str
     node: int
     step: str
@@ -2762,6 +2763,7 @@ class Policy(TypedDict):
     login_vouches_s: NotRequired[int]
     password_chars_min: int
     preset: NotRequired[Preset]
+    refuse_clear_text: NotRequired[bool]
     require_leader: NotRequired[bool]
     rev: int
     self_erasure: NotRequired[SelfErasure]
@@ -2803,6 +2805,7 @@ class PolicyPatch(TypedDict):
     login_vouches_s: NotRequired[int | None]
     password_chars_min: NotRequired[int]
     preset: NotRequired[Preset]
+    refuse_clear_text: NotRequired[bool]
     require_leader: NotRequired[bool]
     self_erasure: NotRequired[SelfErasure]
     strict_deletion: NotRequired[bool]
