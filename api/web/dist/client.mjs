@@ -6035,6 +6035,24 @@ var AccessApi = class {
     );
   }
   /**
+   * Takes over the passwords, identities and roles that this admin has set, so that they outlast the admin's role. For
+   * admins. It may be refused with the `cause` `confirmation`.
+   */
+  async takeOver(user, options = {}) {
+    await this.#quorate.post("/v1/users/{user}/takeover", { ...options, path: { user } });
+  }
+  /** Yields what would end if the policy's `strict_grants` were turned on now. For admins. */
+  policyDependents(options = {}) {
+    return paginate(
+      (query) => this.#quorate.get("/v1/policy/dependents", { ...options, query }),
+      ({ dependents }) => dependents
+    );
+  }
+  /** Like `takeOver()`, for the passwords, identities and roles among `policyDependents()`. */
+  async takeOverFromFormerAdmins(options = {}) {
+    await this.#quorate.post("/v1/policy/takeover", options);
+  }
+  /**
    * Ends all that acts in the user's name, and deletes the account. If there are `dependents()`, it rejects with
    * `conflict` unless `take_over` is given. For admins. It is not repeated if its outcome is unknown.
    */

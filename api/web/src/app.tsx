@@ -3,7 +3,7 @@ import { Announcer, Overlays, isComposing, useStore } from "@quorate/react/inter
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { AccessView } from "./access/loader.js";
-import { Administration } from "./admin/loader.js";
+import { Administration, usePostponedFactorRule } from "./admin/loader.js";
 import { chat, titleOf } from "./chat.js";
 import { InboxView } from "./mentions/view.js";
 import { Waiting } from "./offline/waiting.js";
@@ -88,6 +88,7 @@ function Main({ route }: { route: Route }): VNode {
   const { unread, mentions } = chat.unread;
   const count = Math.max(unread + chat.threadUnread, mentions, chat.threadMentions);
   const name = room ? `${titleOf(room)} · Quorate` : "Quorate";
+  usePostponedFactorRule();
 
   useEffect(() => {
     document.title = count > 0 ? `(${count}) ${name}` : name;

@@ -6,6 +6,12 @@ import { startPageProxy } from "./page-proxy.js";
 
 export const PHONE = { viewport: { width: 360, height: 640 }, hasTouch: true, isMobile: true, locale: "zh-CN" };
 
+/** A node gives this answer when the session is five minutes old. */
+export const STALE = {
+  status: 403,
+  json: { code: "forbidden", cause: "confirmation", detail: "", retryable: false, status: 403 },
+};
+
 const password = "correct horse";
 
 /** Starts nodes and a browser for the tests of one file. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
-import { checkAppearance, useFixture } from "./fixture.js";
+import { STALE, checkAppearance, useFixture } from "./fixture.js";
 
 const fixture = useFixture({ settings: ["--outgoing-allow", "127.0.0.1/32"] });
 
@@ -49,6 +49,20 @@ test("a user is told about a check, slow mode, a read-only room and a suspension
   await page.reload();
   await notice.waitFor();
   await checkAppearance(page, "suspended");
+
+  // A suspended user may not list their factors, and must still be able to confirm an old session.
+  await root.admin.updatePolicy({ self_erasure: "allowed" });
+  await button(page, "Erase my account").click();
+  await page.getByLabel("Type your user name").fill("bob");
+  await page.route("**/me/erasure", (route) => route.fulfill(STALE), { times: 1 });
+  await button(page, "Ask an admin to erase it").click();
+  await page.getByLabel("Password").fill("correct horse");
+  await button(page, "Confirm").click();
+  await page.getByText("Your request waits").waitFor();
+  assert.equal((await root.get("/v1/erasure-requests")).requests[0].reason, "suspended");
+  await page.getByRole("link", { name: "Back" }).click();
+  await notice.waitFor();
+  await page.goto(`${fixture.proxy.url}/#/room/hall`);
   await root.admin.unsuspend("bob");
   await button(page, "Try again").click();
   await field.waitFor();

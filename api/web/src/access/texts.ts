@@ -67,6 +67,13 @@ const en = {
     "It cannot be ended here, because that could lock you out. Change it in Settings, under “Sign-in and security”.",
   onlySessions: "Until the servers are upgraded, this lists only sessions and keys.",
 
+  withCount: (title: string, count: number) => `${title} (${count})`,
+  findInList: "Find a name",
+  notInList: "This name is not on the list.",
+  lostWithAccount: "Others lose these with your account",
+  handOverFirst:
+    "Others can lose the passwords, logins and roles that you have set as an admin. To keep them, first ask another admin to change your role and take them over.",
+
   waysIn: "Ways into the room",
   waysExplained: "These let people or programs join, read or write. Ending one removes no member.",
   noWays: "Only the members have access.",
@@ -136,6 +143,13 @@ const zh: typeof en = {
   signInTitle: "登录方式及其带来的权限",
   passwordStays: "在此结束密码可能导致你无法登录，因此不提供此操作。请在设置的“登录与安全”中修改。",
   onlySessions: "服务器升级完成之前，这里只列出会话和密钥。",
+
+  withCount: (title, count) => `${title}（${count}）`,
+  findInList: "查找名称",
+  notInList: "列表中没有此名称。",
+  lostWithAccount: "其他人会随你的账号失去以下各项",
+  handOverFirst:
+    "其他人可能会失去你作为系统管理员设置的密码、公司登录和角色。如需保留，请先让另一位系统管理员更改你的角色并接管它们。",
 
   waysIn: "进入聊天室的途径",
   waysExplained: "以下各项允许他人或程序加入、读取或发言。结束它们不会移除成员。",

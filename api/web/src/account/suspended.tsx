@@ -1,6 +1,7 @@
 import type { QuorateError } from "@quorate/client";
 import type { VNode } from "preact";
 import { errorText } from "../chat.js";
+import { navigate } from "../routing/route.js";
 import { signOut } from "./settings.js";
 import { t } from "../texts.js";
 
@@ -13,6 +14,14 @@ export function Suspended({ error, retry }: { error: QuorateError; retry: () => 
         <p role="alert">{errorText(error)}</p>
         <button class="qr-main" type="button" onClick={retry}>
           {t.retry}
+        </button>
+        <button
+          type="button"
+          onClick={() => {
+            navigate({ page: "account", link: "action=erase" });
+          }}
+        >
+          {t.eraseAccount}
         </button>
         <button type="button" onClick={signOut}>
           {t.signOut}

@@ -3,9 +3,10 @@
 import type { PolicyAdvice, PolicyChange } from "@quorate/client";
 import { Explained, type Loaded } from "@quorate/react/internal";
 import type { VNode } from "preact";
+import { lostWithStrictGrants } from "../access/dependents.js";
 import { chat, open, runAction, ui } from "../chat.js";
 import { language } from "../texts.js";
-import { ActionDialog } from "./action-dialog.js";
+import { PolicyDialog } from "./policy-dialog.js";
 import { policyTexts as p, t } from "./texts.js";
 
 type Entry = PolicyAdvice["advice"][number];
@@ -34,12 +35,13 @@ export function Advice({ of, onChange }: { of: Loaded<PolicyAdvice>; onChange: (
     </button>
   );
   const ask = (title: string, entries: readonly Entry[], change: PolicyChange) => () => {
+    const losses = change.strict_grants ? lostWithStrictGrants : undefined;
     open(
-      <ActionDialog title={title} label={p.apply} action={() => apply(change)} onChange={onChange}>
+      <PolicyDialog title={title} label={p.apply} losses={losses} apply={() => apply(change)} onChange={onChange}>
         {entries.map((entry) => (
           <Description key={entry.name} of={entry} showsCaution />
         ))}
-      </ActionDialog>,
+      </PolicyDialog>,
     );
   };
   const dismiss = (entry: Entry, isDismissed: boolean) => () => {
@@ -57,7 +59,7 @@ export function Advice({ of, onChange }: { of: Loaded<PolicyAdvice>; onChange: (
         )}
       </div>
       {lax.length > 0 && (
-        <details>
+        <details open={lax.length === 1 || undefined}>
           <summary>{p.decideEach}</summary>
           <ul class="cards">
             {lax.map((entry) => (

@@ -3,7 +3,8 @@
 import { useLoaded } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { chat, open, runAction } from "../chat.js";
+import { applyPostponedFactorRule, hasFactor } from "../account/factor-rule.js";
+import { chat, open, runAction, showNotice } from "../chat.js";
 import { offlineTexts } from "../offline/texts.js";
 import { ReloadButton } from "../offline/version.js";
 import { type AdminSection, hrefOf } from "../routing/route.js";
@@ -18,11 +19,24 @@ export function useLacksFactor(): boolean {
   return isLimited && value === true;
 }
 
+/** Catches up with a factor that the first admin has added outside the page. */
+export function usePostponedFactorRule(): void {
+  const admin = chat.me?.role === "admin" ? chat.me.id : undefined;
+  const catchUp = async () => {
+    if (admin !== undefined && (await applyPostponedFactorRule(chat.quorate))) {
+      showNotice(t.factorRuleIsOn);
+      // This session may not have shown the factor.
+      await chat.reloadRole();
+    }
+  };
+  // After a failure, the advice still names the rule, and the next visit tries again.
+  useEffect(() => void catchUp().catch(() => undefined), [admin]);
+}
+
 async function askForFactor(): Promise<void> {
-  const [{ Security }, { Confirm }, { hasFactor }, factors] = await Promise.all([
+  const [{ Security }, { Confirm }, factors] = await Promise.all([
     import("../account/security.js"),
     import("../account/confirmation.js"),
-    import("../account/factor-rule.js"),
     chat.quorate.security.factors(),
   ]);
   open(

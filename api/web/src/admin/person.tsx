@@ -1,15 +1,15 @@
 // The dialogs for one person.
 
-import { type Dependent, QuorateError, type User } from "@quorate/client";
-import { Dialog, Explained, LoadStatus, useLoaded } from "@quorate/react/internal";
+import { QuorateError, type User } from "@quorate/client";
+import { Dialog } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { needsUpgrade } from "../access/before-upgrade.js";
-import { readAll } from "../access/list.js";
+import { lostWithRole } from "../access/dependents.js";
 import { chat, fullTimeOf, open } from "../chat.js";
 import { ActionDialog, NameField, TermsFields, termsOf } from "./action-dialog.js";
 import { PasswordLink } from "./password-link.js";
-import { Dependents, Remove } from "./removal.js";
+import { Remove } from "./removal.js";
+import { useTakeOver } from "./take-over.js";
 import { t } from "./texts.js";
 
 interface Properties {
@@ -54,33 +54,23 @@ export function Person({ person, onChange }: Properties): VNode {
   );
 }
 
-/** Returns what others lose when this person is no longer an admin, or `null` if the nodes are too old to list it. */
-async function lostWithRole({ user, role }: User): Promise<Dependent[] | null> {
-  try {
-    const all = role === "admin" ? await readAll(chat.quorate.access.dependents(user)) : [];
-    // A former admin still owns their rooms.
-    return all.filter(({ kind }) => kind !== "room");
-  } catch (error) {
-    if (needsUpgrade(error)) {
-      return null;
-    }
-    throw error;
-  }
-}
-
 function ChangeRole({ person, onChange }: Properties): VNode {
   const [chosen, setChosen] = useState(person.role);
   const losesAdmin = person.role === "admin" && chosen !== "admin";
-  const lost = useLoaded(() => lostWithRole(person));
+  const losses = useTakeOver({
+    read: async () => (person.role === "admin" ? lostWithRole(person.user) : []),
+    takeOver: () => chat.quorate.access.takeOver(person.user),
+    introduction: t.lossIsFinal,
+    otherwise: t.nobodyLoses,
+  });
   const action = async (form: HTMLFormElement) => {
     const values = new FormData(form);
     const role = values.get("role") as User["role"];
     if (values.has("guest") && role !== "user") {
       throw new QuorateError({ detail: t.guestIsUser, code: "invalid", retryable: false });
     }
-    if (losesAdmin && lost.value === undefined) {
-      lost.reload();
-      throw new Explained(t.lossesNotLoaded);
+    if (losesAdmin) {
+      await losses.settle();
     }
     // Send only what was changed, so that another admin's change of the rest stays.
     const flag = (name: "bot" | "guest") =>
@@ -117,16 +107,7 @@ function ChangeRole({ person, onChange }: Properties): VNode {
           ),
         )}
       </fieldset>
-      {losesAdmin && (
-        <>
-          <LoadStatus of={lost}>
-            {lost.value ? (lost.value.length === 0 ? t.nobodyLoses : t.lossIsFinal) : t.lossesUnknown}
-          </LoadStatus>
-          <Dependents title={t.lostWithRole} all={lost.value ?? []} />
-          {lost.value?.some(({ kind }) => kind === "role") && <p>{t.lossSpreads}</p>}
-          {lost.value?.some(({ can_take_over }) => can_take_over) && <p>{t.afterLoss}</p>}
-        </>
-      )}
+      {losesAdmin && losses.view}
       <div>
         {(["bot", "guest"] as const).map((name) =>
           option(<input type="checkbox" name={name} defaultChecked={person[name]} />, t.marks[name]),

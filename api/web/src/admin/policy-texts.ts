@@ -66,6 +66,10 @@ export const en = {
       "Keep less of what was deleted",
       "A deleted message also loses its kind and its client id. Reports lose their copies of it, so a sender can destroy the evidence. Rooms that an erased user created are renamed. A restore repeats later deletions.",
     ],
+    refuse_clear_text: [
+      "Encrypted rooms refuse unencrypted text",
+      "Bots, hooks and bridges that do not encrypt can no longer write in them.",
+    ],
     login_vouches_s: [
       "Trust in a company's login lasts",
       "Counted from the last sign-in. Afterwards, people who have only that login get mails without texts. If access ends with its grant, their hooks, links, keys and scheduled messages pause too. If it is not set, only the mails change, after 7 days.",
@@ -95,6 +99,9 @@ export const en = {
   adviseAgain: "Advise again",
   savedWithoutFactor: "Saved, except the second factor for admins. First add your own in your settings.",
   addFactorFirst: "Not saved, because you would lose your own rights. First add a second factor in your settings.",
+  strictGrantsQuestion: "End access with its grant?",
+  strictGrantsEnds:
+    "Once access ends with its grant, people lose what came from a former admin, or from a key that is gone. Turning the rule off again restores no password, login or role.",
   secondFactorQuestion: "Require a second factor of admins?",
   secondFactorWarning:
     "Each admin's session that has not shown a second factor loses its rights at once, and so do its keys. Sessions from a company's login are exempt. You may have to sign in again.",
@@ -159,6 +166,7 @@ export const zh: typeof en = {
       "删除后保留更少的内容",
       "被删除的消息同时失去其类型和客户端 ID。举报中的副本也会清除，因此发送者可以销毁证据。被抹除的用户创建的聊天室会改名。恢复备份时会重做之后的删除。",
     ],
+    refuse_clear_text: ["加密聊天室拒收未加密的内容", "不加密的机器人、Webhook 和桥接服务将无法再在其中发言。"],
     login_vouches_s: [
       "企业登录的信任期",
       "从上次登录算起。超过后，只有企业登录的人收到的邮件不再包含消息内容；如果访问权随授权结束，其 Webhook、链接、密钥和定时消息也会暂停。未设置时，只有邮件会在 7 天后改变。",
@@ -182,6 +190,9 @@ export const zh: typeof en = {
   adviseAgain: "恢复建议",
   savedWithoutFactor: "已保存，但未要求系统管理员两步验证。请先在设置中为自己添加。",
   addFactorFirst: "未保存，因为你会失去自己的权限。请先在设置中添加两步验证。",
+  strictGrantsQuestion: "让访问权随授权结束？",
+  strictGrantsEnds:
+    "访问权随授权结束后，来自前任系统管理员或已失效密钥的项目都会结束。再次关闭此规则也无法恢复密码、公司登录和角色。",
   secondFactorQuestion: "要求系统管理员两步验证？",
   secondFactorWarning: "未通过两步验证的管理员会话及其密钥会立即失去管理权限，企业登录的会话除外。你可能需要重新登录。",
 };

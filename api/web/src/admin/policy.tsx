@@ -2,12 +2,14 @@ import type { Policy, PolicyChange } from "@quorate/client";
 import { LoadStatus } from "@quorate/react/internal";
 import type { ComponentChildren, TargetedEvent, VNode } from "preact";
 import { useState } from "preact/hooks";
+import { lostWithStrictGrants } from "../access/dependents.js";
 import { failureText } from "../account/methods.js";
 import { chat, open, showNotice, ui } from "../chat.js";
 import { NewPeoplePolicy } from "../invites/policy.js";
 import { ActionDialog } from "./action-dialog.js";
 import { Advice, hasSecondFactor } from "./advice.js";
 import { useList } from "./load.js";
+import { PolicyDialog } from "./policy-dialog.js";
 import { PreviewSwitch } from "./previews.js";
 import { policyTexts as p, t } from "./texts.js";
 
@@ -33,6 +35,7 @@ const SIGN_IN_SWITCHES = [
   "strict_grants",
   "require_leader",
   "strict_deletion",
+  "refuse_clear_text",
 ] as const;
 /** The limits, each with the unit in which the form shows it. */
 const LIMITS = [
@@ -103,6 +106,7 @@ function Presets({ current, onChange }: { current: Policy["preset"]; onChange: (
 function PolicyForm({ policy, onChange }: { policy: Policy; onChange: () => void }): VNode {
   const [change, setChange] = useState<PolicyChange>({});
   const [problem, setProblem] = useState("");
+  const [isBusy, setIsBusy] = useState(false);
   const isChanged = Object.keys(change).length > 0;
   const set = (values: PolicyChange) => {
     setChange((before) => ({ ...before, ...values }));
@@ -118,18 +122,25 @@ function PolicyForm({ policy, onChange }: { policy: Policy; onChange: () => void
     return t.changesSaved;
   };
   const save = async () => {
-    if (change.admin_second_factor !== true || policy.admin_second_factor) {
+    const turnsOn = (name: "admin_second_factor" | "strict_grants") => change[name] === true && !policy[name];
+    const needsFactor = turnsOn("admin_second_factor");
+    if (needsFactor && !(await hasSecondFactor())) {
+      setProblem(p.addFactorFirst);
+      return;
+    }
+    const lost = turnsOn("strict_grants") ? await lostWithStrictGrants() : [];
+    if (!needsFactor && lost?.length === 0) {
       showNotice(await apply());
       onChange();
-    } else if (await hasSecondFactor()) {
-      open(
-        <ActionDialog title={p.secondFactorQuestion} label={t.save} action={apply} onChange={onChange}>
-          <p>{p.secondFactorWarning}</p>
-        </ActionDialog>,
-      );
-    } else {
-      setProblem(p.addFactorFirst);
+      return;
     }
+    const title = needsFactor ? p.secondFactorQuestion : p.strictGrantsQuestion;
+    const losses = lost?.length === 0 ? undefined : () => Promise.resolve(lost);
+    open(
+      <PolicyDialog title={title} label={t.save} losses={losses} apply={apply} onChange={onChange}>
+        {needsFactor && <p>{p.secondFactorWarning}</p>}
+      </PolicyDialog>,
+    );
   };
 
   const forBoth = (right: Right, control: (group: Group) => VNode) => (
@@ -147,10 +158,15 @@ function PolicyForm({ policy, onChange }: { policy: Policy; onChange: () => void
       class="policy"
       onSubmit={(event) => {
         event.preventDefault();
-        if (isChanged) {
-          save().catch((error: unknown) => {
-            setProblem(failureText(error));
-          });
+        if (isChanged && !isBusy) {
+          setIsBusy(true);
+          save()
+            .catch((error: unknown) => {
+              setProblem(failureText(error));
+            })
+            .finally(() => {
+              setIsBusy(false);
+            });
         }
       }}
     >
@@ -276,7 +292,7 @@ function PolicyForm({ policy, onChange }: { policy: Policy; onChange: () => void
         <p class={problem === "" ? undefined : "qr-problem"} role="status">
           {problem === "" ? isChanged && p.unsaved : problem}
         </p>
-        <button class="qr-main" type="submit">
+        <button class="qr-main" type="submit" aria-disabled={isBusy}>
           {t.save}
         </button>
       </div>

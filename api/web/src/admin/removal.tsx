@@ -4,12 +4,11 @@ import type { Dependent, Removal, User } from "@quorate/client";
 import { Dialog, LoadStatus, fieldValue, useLoaded } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { AccessList, readAll, roomTitleOf } from "../access/list.js";
-import { accessTexts } from "../access/texts.js";
+import { Dependents } from "../access/dependents.js";
+import { AccessList, readAll } from "../access/list.js";
 import { confirmed } from "../account/confirmation.js";
 import { chat, close, errorText, open } from "../chat.js";
-import { useShown } from "../rooms/shown.js";
-import { PAGE } from "./load.js";
+import { TakeOverChoice } from "./take-over.js";
 import { t } from "./texts.js";
 
 const { access } = chat.quorate;
@@ -22,6 +21,9 @@ export function Remove({ person: { user }, onChange }: { person: User; onChange:
   const [problem, setProblem] = useState("");
   const offered = dependents.filter(({ can_take_over }) => can_take_over);
   const ending = dependents.filter(({ can_take_over }) => !can_take_over);
+  const hasRooms = offered.some(({ kind }) => kind === "room");
+  const signIns = entries.filter(({ is_sign_in }) => is_sign_in);
+  const others = entries.filter(({ is_sign_in }) => !is_sign_in);
 
   const submit = async (form: HTMLFormElement) => {
     // Without a choice, the nodes refuse if somebody has come to depend on the person since the list was read.
@@ -52,34 +54,24 @@ export function Remove({ person: { user }, onChange }: { person: User; onChange:
         <p>{t.removeExplained}</p>
         {entries.some(({ kind }) => kind === "identity") && <p>{t.disableLoginToo}</p>}
         <LoadStatus of={loaded}>{dependents.length === 0 && t.nobodyLoses}</LoadStatus>
-        {entries.length > 0 && (
+        {others.length > 0 && (
           <details>
-            <summary>{t.whatEnds(entries.length)}</summary>
-            <AccessList entries={entries} />
+            <summary>{t.whatEnds(others.length)}</summary>
+            <AccessList entries={others} />
+          </details>
+        )}
+        {signIns.length > 0 && (
+          <details>
+            <summary>{t.whatComesBack(signIns.length)}</summary>
+            <p>{t.comesBackExplained}</p>
+            <AccessList entries={signIns} />
           </details>
         )}
         <Dependents title={t.othersLose} all={ending} />
         <Dependents title={t.othersWouldLose} all={offered} />
-        {offered.length > 0 && (
-          <fieldset aria-label={t.othersWouldLose}>
-            {[true, false].map((value) => (
-              <label key={value} class="admin-option">
-                <input
-                  type="radio"
-                  name="take_over"
-                  checked={value === takesOver}
-                  onChange={() => {
-                    setTakesOver(value);
-                  }}
-                />
-                <span>
-                  {(value ? t.takeOver : t.letLapse)[0]} <small>{(value ? t.takeOver : t.letLapse)[1]}</small>
-                </span>
-              </label>
-            ))}
-          </fieldset>
-        )}
-        {takesOver && offered.some(({ kind }) => kind === "room") && (
+        {offered.length > 0 && <TakeOverChoice takesOver={takesOver} onChange={setTakesOver} />}
+        {!takesOver && hasRooms && <p>{t.roomsPassOn}</p>}
+        {takesOver && hasRooms && (
           <label>
             {t.newOwner}
             <input
@@ -105,29 +97,6 @@ export function Remove({ person: { user }, onChange }: { person: User; onChange:
         </div>
       </form>
     </Dialog>
-  );
-}
-
-export function Dependents({ title, all }: { title: string; all: readonly Dependent[] }): VNode | null {
-  const [shown, more] = useShown(all, PAGE);
-  return all.length === 0 ? null : (
-    <section class="dependents">
-      <h3>{title}</h3>
-      <ul class="bullets">
-        {shown.map(({ id, kind, user, room, name }) => (
-          <li key={id}>
-            {accessTexts().kinds[kind] ?? kind}
-            {[user && `@${user}`, room && roomTitleOf(room), name].filter(Boolean).map((part) => (
-              <>
-                {" · "}
-                <bdi>{part}</bdi>
-              </>
-            ))}
-          </li>
-        ))}
-      </ul>
-      {more}
-    </section>
   );
 }
 

@@ -3,6 +3,7 @@
 import { LoadStatus, fieldValue, useLoaded } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { OwnLosses } from "../access/own-losses.js";
 import { Security } from "../account/security.js";
 import { Settings } from "../account/settings.js";
 import { chat, fullTimeOf, open } from "../chat.js";
@@ -60,6 +61,9 @@ export function AccountView({ link, notice }: { link: string; notice: string }):
   if (isDeleted) {
     return <Finished title={texts.deactivated} />;
   }
+  if (action === "erase" && chat.suspension) {
+    return <Erasure onErased={forget} />;
+  }
   return (
     <Entrance notice={notice}>
       {action === "erase" ? (
@@ -75,6 +79,7 @@ export function AccountView({ link, notice }: { link: string; notice: string }):
           <p>
             {texts.deactivateWarning} <a href="#account=action=erase">{texts.eraseInstead}</a>
           </p>
+          <OwnLosses />
           <label>
             {texts.typeName}
             <input name="user" required autocomplete="off" autocapitalize="none" spellcheck={false} />

@@ -1,4 +1,4 @@
-import { type Confirmation, type Factors, QuorateError, leaveForIssuer } from "@quorate/client";
+import { type Confirmation, QuorateError, leaveForIssuer } from "@quorate/client";
 import { fieldValue } from "@quorate/react/internal";
 import type { ComponentChildren, VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
@@ -22,18 +22,37 @@ interface Properties {
   children: ComponentChildren;
 }
 
+/** The user's ways to show again who they are. */
+interface Ways {
+  hasPassword: boolean;
+  hasFactor: boolean;
+  hasPasskey: boolean;
+}
+
+/** A suspended user has a session, but no open chat. */
+export const ownName = (): string => chat.me?.user ?? chat.quorate.session?.user ?? "";
+
+/** A suspended user may not list their factors. The refusal only says whether they have one. */
+async function waysAfter(refusal: QuorateError): Promise<Ways> {
+  if (chat.suspension) {
+    const hasFactor = refusal.detail.includes("second factor");
+    return { hasPassword: true, hasFactor, hasPasskey: hasFactor };
+  }
+  const { password, totp, passkeys } = await chat.quorate.security.factors();
+  return { hasPassword: password, hasFactor: totp || passkeys.length > 0, hasPasskey: passkeys.length > 0 };
+}
+
 /** Asks before it runs `work`. If the nodes want it, the user also shows again who they are. */
 export function Approval({ title, label, mistakeIn, work, cancel, finished, children }: Properties): VNode {
   const texts = oauthTexts();
   const methods = useMethods();
-  // The user's ways to confirm, once the nodes have asked for that.
-  const [factors, setFactors] = useState<Factors>();
+  // It is set once the nodes have asked for a confirmation.
+  const [ways, setWays] = useState<Ways>();
   const [problem, setProblem] = useState("");
   const [isDone, setIsDone] = useState(false);
   // A disabled button would lose the focus.
   const isBusy = useRef(false);
-  const hasPasskey = Boolean(factors?.passkeys.length);
-  const hasFactor = hasPasskey || factors?.totp === true;
+  const { hasPassword = false, hasFactor = false, hasPasskey = false } = ways ?? {};
 
   const perform = async () => {
     try {
@@ -41,7 +60,7 @@ export function Approval({ title, label, mistakeIn, work, cancel, finished, chil
       setIsDone(true);
     } catch (error) {
       if (error instanceof QuorateError && error.cause === "confirmation") {
-        setFactors(await chat.quorate.get("/v1/users/{user}/factors", { path: { user: chat.me?.user ?? "" } }));
+        setWays(await waysAfter(error));
       } else {
         setProblem(failureText(error));
       }
@@ -60,11 +79,11 @@ export function Approval({ title, label, mistakeIn, work, cancel, finished, chil
     }
   };
   const submit = (form: HTMLFormElement) => {
-    const mistake = factors ? "" : (mistakeIn?.(form) ?? "");
+    const mistake = ways ? "" : (mistakeIn?.(form) ?? "");
     setProblem(mistake);
     if (hasFactor) {
       run({ code: fieldValue(form, "code") }, t.wrongCode);
-    } else if (factors?.password) {
+    } else if (hasPassword) {
       run({ password: fieldValue(form, "password") }, t.wrongOldPassword);
     } else if (mistake === "") {
       run();
@@ -80,10 +99,10 @@ export function Approval({ title, label, mistakeIn, work, cancel, finished, chil
       )
     );
   }
-  const canType = hasFactor || factors?.password === true;
+  const canType = hasFactor || hasPassword;
   return (
-    <Card key={!factors} title={factors ? t.confirmTitle : title} onSubmit={submit}>
-      {!factors && children}
+    <Card key={!ways} title={ways ? t.confirmTitle : title} onSubmit={submit}>
+      {!ways && children}
       {hasFactor && <CodeField label={t.code} />}
       {canType && !hasFactor && (
         <label>
@@ -94,9 +113,9 @@ export function Approval({ title, label, mistakeIn, work, cancel, finished, chil
       <p class="qr-problem" role="alert">
         {problem}
       </p>
-      {(!factors || canType) && (
+      {(!ways || canType) && (
         <button class="qr-main" type="submit">
-          {factors ? t.confirm : label}
+          {ways ? t.confirm : label}
         </button>
       )}
       {hasPasskey && canUsePasskeys(methods) && (
@@ -109,7 +128,8 @@ export function Approval({ title, label, mistakeIn, work, cancel, finished, chil
           {t.usePasskey}
         </button>
       )}
-      {factors
+      {ways
+        && !chat.suspension
         && methods?.issuers.map((issuer) => (
           <button key={issuer.name} type="button" onClick={() => void runAction(() => leaveForIssuer(issuer))}>
             {t.signInWith(issuer.label)}
@@ -118,7 +138,11 @@ export function Approval({ title, label, mistakeIn, work, cancel, finished, chil
       <button type="button" onClick={cancel}>
         {t.cancel}
       </button>
-      <SignedInAs label={factors ? texts.signInAgain : texts.otherAccount} />
+      {ways && chat.suspension ? (
+        <p>{texts.cannotConfirm}</p>
+      ) : (
+        <SignedInAs label={ways ? texts.signInAgain : texts.otherAccount} />
+      )}
     </Card>
   );
 }
@@ -140,7 +164,7 @@ export function SignedInAs({ label }: { label: string }): VNode {
   };
   return (
     <p>
-      {oauthTexts().signedInAs(chat.me?.user ?? "")}{" "}
+      {oauthTexts().signedInAs(ownName())}{" "}
       <button class="qr-link" type="button" onClick={signOut}>
         {label}
       </button>

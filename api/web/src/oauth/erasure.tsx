@@ -1,9 +1,11 @@
-// Erases the user's own account, or asks an admin to. It is a part of the account page.
+// Erases the user's own account, or asks an admin to. It is a part of the account page, and the only one
+// that a suspended user can use.
 
 import { LoadStatus, fieldValue, useLoaded } from "@quorate/react/internal";
 import type { VNode } from "preact";
+import { OwnLosses } from "../access/own-losses.js";
 import { chat, fullTimeOf, runAction } from "../chat.js";
-import { Approval } from "./approval.js";
+import { Approval, ownName } from "./approval.js";
 import { oauthTexts } from "./texts.js";
 import { navigate } from "../routing/route.js";
 import { Card } from "../setup/card.js";
@@ -14,7 +16,9 @@ export function Erasure({ onErased }: { onErased: () => void }): VNode {
   const texts = oauthTexts();
   const { security } = chat.quorate;
   const loaded = useLoaded(() => security.erasure(), [chat.me?.id]);
-  const user = chat.me?.user ?? "";
+  const user = ownName();
+  const isSuspended = chat.suspension !== undefined;
+  const back = <a href="#/">{isSuspended ? t.back : texts.openChat}</a>;
   const leave = () => {
     navigate({ page: "home" });
   };
@@ -29,7 +33,7 @@ export function Erasure({ onErased }: { onErased: () => void }): VNode {
         <button type="button" onClick={() => void withdraw()}>
           {declined_at === undefined ? texts.withdrawRequest : texts.forgetRequest}
         </button>
-        <a href="#/">{texts.openChat}</a>
+        {back}
       </Card>
     );
   }
@@ -37,10 +41,11 @@ export function Erasure({ onErased }: { onErased: () => void }): VNode {
     return (
       <Card title={t.eraseAccount}>
         <LoadStatus of={loaded}>{texts.erasureIsOff}</LoadStatus>
-        <a href="#/">{texts.openChat}</a>
+        {back}
       </Card>
     );
   }
+  const isAtOnce = policy === "allowed" && !isSuspended;
   const erase = async () => {
     const { erased } = await security.erase();
     (erased ? onErased : loaded.reload)();
@@ -48,15 +53,16 @@ export function Erasure({ onErased }: { onErased: () => void }): VNode {
   return (
     <Approval
       title={t.eraseAccount}
-      label={policy === "allowed" ? texts.eraseForGood : texts.askAdmin}
+      label={isAtOnce ? texts.eraseForGood : texts.askAdmin}
       mistakeIn={(form) => (fieldValue(form, "user").trim().normalize() === user ? "" : texts.wrongName)}
       work={erase}
       cancel={leave}
       finished={<LoadStatus of={{ ...loaded, value: undefined }} />}
     >
       <p>{texts.eraseWarning}</p>
-      <p>{policy === "allowed" ? texts.erasedAtOnce : texts.adminDecides}</p>
-      <ExportButton user={user} />
+      <p>{isAtOnce ? texts.erasedAtOnce : texts.adminDecides}</p>
+      <OwnLosses />
+      {!isSuspended && <ExportButton user={user} />}
       <label>
         {texts.typeName}
         <input name="user" required autocomplete="off" autocapitalize="none" spellcheck={false} />

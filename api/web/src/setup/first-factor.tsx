@@ -19,6 +19,7 @@ export function FirstFactor({ actions, settings, methods }: ViewProperties): VNo
         <>
           <p>{required ? texts.factorGivesRights : texts.whyFactor}</p>
           <FactorList actions={actions} settings={settings} methods={methods} />
+          {!required && <small>{texts.factorElsewhere}</small>}
         </>
       )}
       <div class="qr-choices">

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { totpCode } from "../../../sdk/typescript/test/totp.js";
 import { LONG } from "../../../sdk/typescript/test/until.js";
+import { Chat } from "../client.js";
 import { PHONE, checkAppearance, signIn, useFixture } from "../fixture.js";
 
 const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
@@ -110,6 +111,31 @@ describe("the values for a company", LONG, () => {
     await signIn(elsewhere, "cy");
     await addFactorInSettings(elsewhere);
     assert.equal((await root.admin.policy()).admin_second_factor, true);
+  });
+
+  test("after “Later”, a factor from outside the page turns the rule on at the next visit", async (t) => {
+    const { root } = fixture.cluster;
+    await root.admin.updatePolicy({ admin_second_factor: false });
+    const page = await openLink(t, "dee");
+    await click(page, "Create admin");
+    await click(page, "Later");
+
+    const program = new Chat({ nodes: fixture.cluster.urls });
+    t.after(() => program.close());
+    await program.signIn({ user: "dee", password: "correct horse" });
+    const { security } = program.quorate;
+    await security.confirm({ password: "correct horse" });
+    const { secret } = await security.beginTotp();
+    const [code] = await security.addTotp(secret, totpCode(secret));
+
+    await page.goto(`${fixture.proxy.url}/#/admin/people`);
+    await page.reload();
+    await page.getByText("All admins now need one").waitFor();
+    assert.equal((await root.admin.policy()).admin_second_factor, true);
+    await click(page, "Add or show a second factor");
+    await page.getByRole("dialog").getByRole("textbox").fill(code);
+    await click(page, "Confirm");
+    await page.getByRole("button", { name: "Add a person" }).waitFor();
   });
 
   test("a new admin is told to add or show a factor, and then has the rights without a reload", async (t) => {

@@ -3,17 +3,11 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { LONG, eventually } from "../../../sdk/typescript/test/until.js";
-import { PHONE, checkAppearance, hold, signIn, useFixture } from "../fixture.js";
+import { PHONE, STALE, checkAppearance, hold, signIn, useFixture } from "../fixture.js";
 
 const click = (page, name) => page.getByRole("button", { name, exact: typeof name === "string" }).click();
 const see = (page, text) => page.getByText(text).waitFor();
 const onPhone = { viewport: PHONE.viewport };
-
-/** A node gives this answer when the session is five minutes old. */
-const STALE = {
-  status: 403,
-  json: { code: "forbidden", cause: "confirmation", detail: "", retryable: false, status: 403 },
-};
 
 async function confirmWithPassword(page) {
   await page.getByRole("textbox", { name: "Password" }).fill("correct horse");
@@ -32,6 +26,12 @@ describe("access", () => {
   async function activeKindsOf(user) {
     const { access } = await fixture.cluster.root.get("/v1/users/{user}/access", { path: { user } });
     return access.filter(({ state }) => state === "active").map(({ kind }) => kind);
+  }
+
+  /** Returns the admin on whom the user's password depends. */
+  async function passwordSourceOf(user) {
+    const { access } = await fixture.cluster.root.get("/v1/users/{user}/access", { path: { user } });
+    return access.find(({ kind }) => kind === "password")?.source.name;
   }
 
   test("signing out keeps hooks, keys and scheduled messages, and one page ends them", async (t) => {
@@ -165,6 +165,11 @@ describe("access", () => {
       await click(page, "Remove the person");
       await see(page, "Role · @gus");
       await page.getByLabel("New owner").fill("gus");
+      const comesBack = page.locator("details", { hasText: "What comes back" });
+      assert.deepEqual(await comesBack.locator("li strong").allTextContents(), ["Password"]);
+      assert.deepEqual(await page.locator("details", { hasText: "What ends" }).locator("li strong").allTextContents(), [
+        "Session",
+      ]);
       await checkAppearance(page, "removal");
       await click(page, "Remove the person");
       await see(page, "Nothing is left");
@@ -181,8 +186,11 @@ describe("access", () => {
     },
   );
 
-  test("an admin's role is not taken away before the losses are known", LONG, async (t) => {
-    const [, max] = [await newAdmin(t, "lou"), await newAdmin(t, "max")];
+  test("an admin's role is not taken away before the losses are known, and can be taken over", LONG, async (t) => {
+    const { root } = fixture.cluster;
+    await root.admin.updatePolicy({ strict_grants: true });
+    const [lou, max] = [await newAdmin(t, "lou"), await newAdmin(t, "max")];
+    await lou.quorate.post("/v1/users", { body: { user: "ned", password: "chosen by lou" } });
     const page = await fixture.open(t, max, "#/admin/people");
     const release = await hold(page, "**/lou/dependents*");
     await click(page, /@lou/);
@@ -191,15 +199,51 @@ describe("access", () => {
     await click(page, "Save");
     await see(page, "is not known yet");
     release();
-    await see(page, "Nobody else loses anything");
+    await see(page, "Password · @ned");
+    await page.route("**/lou/takeover", (route) => route.fulfill(STALE), { times: 1 });
     await click(page, "Save");
+    await confirmWithPassword(page);
     await see(page, "Saved.");
-    assert.equal((await fixture.cluster.root.get("/v1/users/{user}", { path: { user: "lou" } })).role, "user");
+    assert.equal((await root.get("/v1/users/{user}", { path: { user: "lou" } })).role, "user");
+    assert.equal(await passwordSourceOf("ned"), "max");
+  });
+
+  test("before strict_grants is turned on, an admin sees what would end, and takes it over", LONG, async (t) => {
+    const { root } = fixture.cluster;
+    await root.admin.updatePolicy({ strict_grants: false });
+    const [former, ola] = [await newAdmin(t, "former"), await newAdmin(t, "ola")];
+    await former.quorate.post("/v1/users", { body: { user: "pam", password: "chosen long ago" } });
+    await root.patch("/v1/users/{user}", { path: { user: "former" }, body: { role: "user" } });
+    const page = await fixture.open(t, ola, "#/admin/policy", onPhone);
+    const rule = page.getByRole("group", { name: "Access ends with its grant" }).getByRole("checkbox");
+    const save = () => page.locator(".policy-save button").click();
+
+    await page.getByText("Decide one by one").click();
+    await click(page, "Apply: Access ends with its grant");
+    await see(page, "Password · @pam");
+    await click(page, "Cancel");
+    await rule.check();
+    await save();
+    await see(page, "Password · @pam");
+    await checkAppearance(page, "strict-grants");
+    await page.getByRole("dialog").getByRole("button", { name: "Save" }).click();
+    await see(page, "Saved.");
+    assert.equal((await root.admin.policy()).strict_grants, true);
+    assert.equal(await passwordSourceOf("pam"), "ola");
+
+    // If nothing would end, the page does not ask.
+    await root.admin.updatePolicy({ strict_grants: false });
+    await page.reload();
+    await rule.check();
+    await save();
+    await see(page, "Saved.");
   });
 
   test("people ask an admin to be erased, or erase themselves, as the policy says", LONG, async (t) => {
     const { root } = fixture.cluster;
-    const [hal, ivy] = [await fixture.newUser(t, "hal"), await newAdmin(t, "ivy")];
+    await root.admin.updatePolicy({ strict_grants: true });
+    const [hal, ivy] = [await newAdmin(t, "hal"), await newAdmin(t, "ivy")];
+    await hal.quorate.post("/v1/users", { body: { user: "quin", password: "chosen by hal" } });
     const isGone = (user) =>
       root.get("/v1/users/{user}", { path: { user } }).then(
         () => false,
@@ -218,6 +262,8 @@ describe("access", () => {
       await see(page, "Your request waits");
     };
     await page.reload();
+    await see(page, "Password · @quin");
+    await checkAppearance(page, "erase-myself-as-admin");
     await ask();
     const admin = await fixture.open(t, ivy, "#/admin/people", onPhone);
     await see(admin, "Requests to be erased");
@@ -230,9 +276,12 @@ describe("access", () => {
     await ask();
     await admin.reload();
     await click(admin, "Erase: hal");
+    await see(admin, "Password · @quin");
     await admin.getByLabel("To confirm").fill("hal");
+    await checkAppearance(admin, "erase-admin");
     await click(admin, "Erase");
     await eventually(() => isGone("hal"), "hal is erased");
+    assert.equal(await passwordSourceOf("quin"), "ivy");
     await page.getByLabel(/^User name/).waitFor();
     assert.equal(await page.getByText("Matrix app").count(), 0);
 

@@ -1,2 +1,0 @@
-/* Built from api/web/src. The licences of the libraries in it are in licences.txt. */
-import{a as o}from"./chunk-2DLO3UL2.js";var e={name:"require-admin-factor"},r=({totp:t,passkeys:a})=>t||a.length>0;async function c(t){await t.put("/v1/me/data/{name}",{path:e,body:{value:"true"}})}async function i(t){if(r(await t.security.factors())){try{await t.get("/v1/me/data/{name}",{path:e})}catch(a){if(a instanceof o&&a.code==="not_found")return;throw a}await t.admin.updatePolicy({admin_second_factor:!0}),await t.delete("/v1/me/data/{name}",{path:e})}}export{r as a,c as b,i as c};

@@ -1,2 +1,0 @@
-/* Built from api/web/src. The licences of the libraries in it are in licences.txt. */
-import{b as a}from"./chunk-STDDJ6II.js";import"./chunk-JMCWZBEU.js";import"./chunk-22CC2MQT.js";import"./chunk-4ZSWO3CT.js";import"./chunk-65PSQXIT.js";import"./chunk-XI2DYZLY.js";import"./chunk-NNHS2W4P.js";import"./chunk-YMUNBQIG.js";import"./chunk-IR6S3KBL.js";import"./chunk-TJABWSOG.js";import"./chunk-FZT2FDHI.js";import"./chunk-3RPH4EQV.js";import"./chunk-2DLO3UL2.js";import"./chunk-RBEB6WYT.js";export{a as Security};
