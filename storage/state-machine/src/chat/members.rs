@@ -14,7 +14,7 @@ use crate::engine::apply::Joined;
 use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::version::WRITE_GATE;
-use crate::engine::version::{DIRECT_ROOM_RIGHTS, MODERATION, SANCTIONS, VERSION_FIRST};
+use crate::engine::version::{DIRECT_ROOM_RIGHTS, MATRIX_SUCCESSORS, MODERATION, SANCTIONS, VERSION_FIRST};
 use crate::entity::{Member, Role, RoomKind};
 use crate::limits::MEMBERSHIPS_ENDED_MAX;
 use crate::lists::refusals::restrictions::Restriction;
@@ -534,6 +534,14 @@ pub(crate) fn delete_thread_positions<V: View>(
     context.delete_if_any(&KeyGroup::of::<at::ThreadRead>((room, user)))
 }
 
+/// Returns whether the room gets a new owner when it loses its last one without that owner's choice.
+pub(crate) fn gets_new_owner(version: u32, found: &RoomNameRow) -> bool {
+    match found.is_matrix.0 {
+        true => version >= MATRIX_SUCCESSORS && !found.is_direct(),
+        false => found.kind != RoomKind::Direct,
+    }
+}
+
 /// Calls [`appoint_owner`] if `leaving` is the room's last owner.
 pub(crate) fn replace_last_owner<V: View>(
     context: &mut Context<'_, V>,
@@ -548,8 +556,8 @@ pub(crate) fn replace_last_owner<V: View>(
     appoint_owner(context, room, Some(leaving))
 }
 
-/// Makes the longest-standing member an owner, guests and `leaving` aside. Only the first [`MEMBERSHIPS_ENDED_MAX`]
-/// members by name are considered. Returns how many members it has read.
+/// Makes the longest-standing member an owner, guests and `leaving` aside. In a Matrix room, moderators come first. Only
+/// the first [`MEMBERSHIPS_ENDED_MAX`] members by name are considered. Returns how many members it has read.
 pub(crate) fn appoint_owner<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
@@ -562,6 +570,9 @@ pub(crate) fn appoint_owner<V: View>(
         .map(|(key, value)| Ok((at::Member::decode(key)?.user, MemberRow::from_bytes(value)?)));
     let mut members: Vec<(&str, MemberRow)> = decoded.collect::<Result<_, Fatal>>()?;
     members.sort_by_key(|(_, row)| (row.member_since(), row.joined_at_ms, row.user));
+    if read.row(at::MatrixRoom { room })?.is_some_and(|row| !row.is_native) {
+        members.sort_by_key(|(_, row)| row.role == Role::Member);
+    }
     let mut successor = None;
     for (name, _) in members {
         if Some(name) != leaving && read.active_user(name)?.is_some_and(|user| !user.is_guest) {

@@ -163,7 +163,7 @@ pub(crate) fn leave_rooms<V: View>(
             continue;
         };
         members::renames::catch_up(context, room, name)?;
-        if found.kind != RoomKind::Direct && !found.is_matrix.0 {
+        if members::gets_new_owner(context.version, &found) {
             members_read += members::replace_last_owner(context, room, name)?;
         }
         rooms.push((room_name, room));

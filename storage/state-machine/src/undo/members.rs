@@ -138,7 +138,7 @@ pub(super) fn continue_room<V: View>(context: &mut Context<'_, V>, room: RoomId)
 /// Appoints an owner in place of deleted ones, in a room that needs one.
 fn ensure_owner<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<(), Fatal> {
     let found = context.read().require(at::RoomName { name })?;
-    if found.kind != RoomKind::Direct && !found.is_matrix.0 && context.read().tail(found.room)?.owners == 0 {
+    if members::gets_new_owner(context.version, &found) && context.read().tail(found.room)?.owners == 0 {
         context.next_revision();
         members::appoint_owner(context, found.room, None)?;
     }

@@ -107,7 +107,7 @@ scripts! {
     locks
     look_alikes
     matrix_audit matrix_devices matrix_enable matrix_erasure matrix_hidden_changes matrix_rooms matrix_services
-    matrix_ended
+    matrix_ended matrix_successors
     matrix_bans matrix_knocks matrix_upgrades
     members
     names

@@ -148,7 +148,7 @@ fn set_member<V: View>(
     }
     let Some(member) = member else { return Ok(()) };
     // Even the last owner loses the room.
-    if member.role == Role::Owner && !found.is_matrix.0 {
+    if member.role == Role::Owner && members::gets_new_owner(context.version, &found) {
         members::replace_last_owner(context, found.room, &user)?;
         context.next_revision();
         members::set_role(context, found.room, &user, Role::Member)?;
