@@ -54,14 +54,17 @@ impl Rules for CreateUnlistedRoom {
     }
 
     fn check(&mut self) -> Result<(), Rejection> {
-        if self.create.kind == RoomKind::Direct {
-            return Err(ChatRefusal::NeverListed.into());
-        }
         self.create.check()
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Room>, Stop> {
-        super::create(context, self.create, Some(RoomId::from_random(self.random)))
+        let is_direct = self.create.kind == RoomKind::Direct;
+        // Missing rights and failed conditions are reported before a conflict.
+        let created = super::create(context, self.create, Some(RoomId::from_random(self.random)))?;
+        match is_direct {
+            true => Err(ChatRefusal::NeverListed.into()),
+            false => Ok(created),
+        }
     }
 }
 
