@@ -6,6 +6,7 @@ use clap::{Args, Subcommand};
 use quorate_client::{Client, wire};
 use serde_json::json;
 
+use super::dependents::TakeOver;
 use crate::pagination;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
@@ -40,6 +41,8 @@ pub enum Access {
     },
     /// Let the groups of logins give a room again, after `access end --room ROOM login`
     AllowLogins { room: String },
+    /// Keep the passwords, identities and roles that an admin has set for others (admins only)
+    TakeOver(TakeOver),
 }
 
 #[derive(Debug, Args)]
@@ -79,6 +82,7 @@ impl Access {
                 };
                 output.value(&json!({ "ended": ended }), || format!("entries ended: {ended}"))
             }
+            Self::TakeOver(take_over) => take_over.run(&client, output).await,
             Self::AllowLogins { room } => {
                 client.allow_logins(&room).await?;
                 output.value(&json!({ "room": room, "allowed": true }), || {

@@ -18,7 +18,10 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 pub(super) async fn erase(client: &Client, user: &str, id: Option<u64>, output: &Output) -> Result<(), Failure> {
     let id = match id {
         Some(id) => id,
-        None => find(client, user).await?,
+        None => {
+            super::dependents::confirm(client, Some(user), output).await?;
+            find(client, user).await?
+        }
     };
     client.erase_user(user, Some(id)).await?;
     output.note(&format!("erasing {user}, whose id is {id}"));

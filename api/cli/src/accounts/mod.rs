@@ -2,6 +2,8 @@
 
 #[doc(hidden)]
 pub mod access;
+#[doc(hidden)]
+pub mod dependents;
 mod erasure_requests;
 mod erasures;
 pub mod factors;

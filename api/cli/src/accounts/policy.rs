@@ -173,6 +173,9 @@ impl Policy {
                     ("refuse_clear_text", refuse_clear_text.map(Value::from)),
                     ("guest_issuers", has_issuers.then(|| guest_issuer.into())),
                 ])?;
+                if strict_grants == Some(true) {
+                    super::dependents::confirm(&client, None, output).await?;
+                }
                 client.update_policy(&patch).await?
             }
         };

@@ -38,6 +38,9 @@ pub(super) async fn follow(
     if output.format() == Format::Table {
         output.value(&(), || describe_changes(&all))?;
     }
+    if changes.iter().any(|advice| advice.name == "strict_grants") {
+        super::dependents::warn(client, None, output).await;
+    }
     if is_applied {
         confirmation.ask("The changes apply at once, also to open sessions.")?;
         client.update_policy(&all.patch.clone().into()).await?;

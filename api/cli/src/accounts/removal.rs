@@ -4,8 +4,7 @@ use clap::Args;
 use quorate_client::{Client, wire};
 use serde_json::json;
 
-use super::access;
-use crate::pagination;
+use super::{access, dependents};
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
 
@@ -30,7 +29,7 @@ pub struct Remove {
     /// room that has no other
     #[arg(long, conflicts_with = "no_take_over")]
     take_over: bool,
-    /// Let others lose what the person has set. A room goes to its longest-standing member, unless it is a Matrix room
+    /// Let others lose what the person has set. A room goes to its longest-standing member
     #[arg(long)]
     no_take_over: bool,
     /// The new owner of the rooms [default: you]
@@ -46,11 +45,7 @@ impl Remove {
         let (user, mut wanted) = (self.user, wire::NewRemoval::default());
         wanted.take_over = (self.take_over || self.no_take_over).then_some(self.take_over);
         wanted.owner = self.owner;
-        let page = async |limit, cursor: Option<String>| {
-            let page = client.dependents(&user, limit, cursor.as_deref()).await?;
-            Ok((page.dependents, page.next_cursor))
-        };
-        let dependents = pagination::all(None, page).await?;
+        let dependents = dependents::all(client, Some(&user)).await?;
         if self.dry_run {
             return preview(&access::of_user(client, &user).await?, &dependents, output);
         }
@@ -81,24 +76,20 @@ impl Remove {
 fn preview(own: &[wire::Access], dependents: &[wire::Dependent], output: &Output) -> Result<(), Failure> {
     let text = |field: &Option<String>| field.clone().unwrap_or_default();
     let of_own = |it: &wire::Access| {
+        let outcome = if it.is_sign_in {
+            "ends; an undelete brings it back"
+        } else {
+            "ends"
+        };
         vec![
             it.kind.clone(),
             String::new(),
             text(&it.room),
             text(&it.name),
-            "ends".into(),
+            outcome.into(),
         ]
     };
-    let of_other = |it: &wire::Dependent| {
-        let fate = if it.can_take_over { "can be taken over" } else { "ends" };
-        vec![
-            it.kind.clone(),
-            text(&it.user),
-            text(&it.room),
-            text(&it.name),
-            fate.into(),
-        ]
-    };
+    let of_other = |it| dependents::row(it, dependents::CAN_BE_TAKEN_OVER, "ends");
     let columns = ["kind", "other user", "room", "name", "at the removal"];
     output.table(&json!({ "access": own, "dependents": dependents }), &columns, || {
         own.iter().map(of_own).chain(dependents.iter().map(of_other)).collect()

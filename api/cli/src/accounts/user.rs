@@ -8,7 +8,7 @@ use quorate_client::{Client, wire::Attributes};
 use serde_json::Value;
 
 use super::erasure_requests::{EraseMe, ErasureRequests};
-use super::{erasures, removal, suspensions, user_export};
+use super::{dependents, erasures, removal, suspensions, user_export};
 use crate::pagination;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, quote_for_shell};
@@ -277,6 +277,9 @@ impl User {
                 bot,
                 no_password,
             } => {
+                if role.as_ref().is_some_and(|role| role != "admin") {
+                    dependents::confirm(&client, Some(&user), output).await?;
+                }
                 let password = match (no_password, password_stdin) {
                     (true, _) => Some(Value::Null),
                     (false, true) => Some(password::read_new(output)?.into()),
@@ -363,6 +366,7 @@ impl User {
             User::Undelete(undelete) => undelete.run("user", &client, output).await,
             User::Delete { user } => {
                 undo::warn_if_unsupported(&client, output).await;
+                dependents::confirm(&client, Some(&user), output).await?;
                 client.delete_user(&user).await?;
                 output.value(&serde_json::json!({ "deleted": user }), || {
                     format!("user {user} deleted")

@@ -12,6 +12,9 @@ pub struct Confirmation {
 }
 
 impl Confirmation {
+    /// For a command without `--yes`.
+    pub(crate) const ALWAYS: Self = Self { yes: false };
+
     /// Shows what the step means, and fails unless the user agrees.
     pub fn ask(self, consequence: &str) -> Result<(), Failure> {
         if self.yes {

@@ -2,6 +2,7 @@
 
 mod access;
 mod company;
+mod dependents;
 mod erasure_requests;
 mod erasures;
 mod export;
@@ -42,5 +43,6 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = policy_advice::routes(table);
     table = invite_links::routes(table);
     table = access::routes(table);
+    table = dependents::routes(table);
     removals::routes(table)
 }

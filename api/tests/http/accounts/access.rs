@@ -9,8 +9,11 @@ const HOOK: &str = "https://hook.invalid/a";
 /// Sends a request that must succeed. `request` is a method and a path below `/v1`.
 async fn ok(node: &Node, who: &str, request: &str, body: Value) -> Value {
     let (method, path) = request.split_once(' ').unwrap();
-    let reply = ask(node, who, method, &format!("/v1/{path}"), body).await;
-    assert!(reply.status.is_success(), "{who} {request}: {reply:?}");
+    body_of(request, &ask(node, who, method, &format!("/v1/{path}"), body).await)
+}
+
+fn body_of(request: &str, reply: &Reply) -> Value {
+    assert!(reply.status.is_success(), "{request}: {reply:?}");
     if reply.body.is_empty() {
         Value::Null
     } else {
@@ -265,4 +268,119 @@ async fn a_removal_leaves_nothing_and_keeps_what_the_admin_takes_over() {
         let taken = column(&list(node, "root", "users/ann/dependents").await, "kind");
         assert_eq!(taken, if take_over { "password role room" } else { "" });
     }
+}
+
+/// Makes ada and ann admins, and lets ada set the password of cy.
+async fn with_admins() -> Ada {
+    let ada = Ada::new().await;
+    for admin in ["ada", "ann"] {
+        let request = format!("PATCH users/{admin}");
+        ok(&ada.node, "root", &request, json!({"role": "admin"})).await;
+    }
+    let cy = json!({"user": "cy", "password": "correct horse"});
+    ok(&ada.node, "ada", "POST users", cy).await;
+    ada
+}
+
+/// Sends a request with the token of a session or a key. It must succeed.
+async fn ok_with(node: &Node, holder: &Value, request: &str, body: Value) -> Value {
+    let (method, path) = request.split_once(' ').unwrap();
+    let bearer = format!("Bearer {}", holder["token"].as_str().unwrap());
+    let headers = [("authorization", bearer.as_str())];
+    let reply = node
+        .send(method, &format!("/v1/{path}"), &headers, body.to_string())
+        .await;
+    body_of(request, &reply)
+}
+
+#[tokio::test]
+async fn the_dependents_of_an_admin_are_what_the_removal_ends() {
+    let Ada { node, key, .. } = &with_admins().await;
+    ok(node, "root", "PATCH users/bob", json!({"bot": true})).await;
+    ok(node, "ada", "POST users/cy/password-reset", Value::Null).await;
+    ok(node, "ada", "POST rooms", json!({"room": "alone", "kind": "group"})).await;
+    // The policy is lax, so these end only because Ada's key has made them.
+    let bob = ok_with(node, key, "POST users/bob/sessions", json!({})).await;
+    ok_with(node, &bob, "PUT consumers/bob", json!({})).await;
+    ok_with(node, &bob, "POST users/bob/keys", json!({"name": "second"})).await;
+    ok_with(node, &bob, "POST invite-links", json!({})).await;
+    let later = json!({"room": "board", "message": {"text": "later"}});
+    ok_with(node, &bob, "PUT me/scheduled/later", later).await;
+
+    let dependents = list(node, "ann", "users/ada/dependents").await;
+    assert_eq!(
+        column(&dependents, "kind"),
+        "session key consumer invite_link scheduled_message password_link room room"
+    );
+    assert_eq!(column(&dependents, "user"), "bob bob bob bob bob cy - -");
+    assert_eq!(column(&dependents, "room"), "- - - - - - board alone");
+
+    ok(node, "ann", "POST users/ada/removal", json!({"take_over": true})).await;
+    for user in ["bob", "cy"] {
+        let mut working = list(node, "ann", &format!("users/{user}/access")).await;
+        working.retain(|entry| entry["state"] != "ended" && entry["is_sign_in"] == false);
+        assert_eq!(column(&working, "kind"), "", "{user}");
+    }
+    assert_eq!(column(&list(node, "ann", "rooms/alone/members").await, "user"), "ann");
+}
+
+#[tokio::test]
+async fn a_take_over_keeps_a_password_through_a_demotion() {
+    let Ada { node, .. } = &with_admins().await;
+    ok(node, "root", "PATCH policy", json!({"strict_grants": true})).await;
+    let lost_with = async |admin: &str| {
+        let dependents = list(node, "root", &format!("users/{admin}/dependents")).await;
+        column(&dependents, "kind")
+    };
+    assert_eq!(lost_with("ada").await, "password room");
+    ok(node, "ann", "POST users/ada/takeover", Value::Null).await;
+    assert_eq!(lost_with("ada").await, "room");
+    assert!(lost_with("ann").await.starts_with("password"));
+}
+
+#[tokio::test]
+async fn the_policy_lists_what_strict_grants_would_end() {
+    let Ada { node, key, .. } = &with_admins().await;
+    let lost = async || {
+        let dependents = list(node, "ann", "policy/dependents").await;
+        [column(&dependents, "kind"), column(&dependents, "user")]
+    };
+    ok_with(node, key, "PUT hooks/of-key", json!({"url": HOOK, "room": "board"})).await;
+    // Cy's role goes back to ada, and so does the password that cy sets.
+    ok(node, "ada", "PATCH users/cy", json!({"role": "admin"})).await;
+    let dan = json!({"user": "dan", "password": "correct horse"});
+    ok(node, "cy", "POST users", dan).await;
+    assert_eq!(lost().await, ["", ""]);
+
+    let revocation = format!("DELETE users/ada/keys/{}", key["key"]);
+    ok(node, "ada", &revocation, Value::Null).await;
+    ok(node, "root", "PATCH users/ada", json!({"role": "user"})).await;
+    assert_eq!(lost().await, ["hook password password role", "ada cy dan cy"]);
+    ok(node, "ann", "POST policy/takeover", Value::Null).await;
+    assert_eq!(lost().await, ["hook", "ada"]);
+    ok(node, "root", "PATCH policy", json!({"strict_grants": true})).await;
+    assert_eq!(lost().await, ["", ""]);
+}
+
+#[tokio::test]
+async fn a_removal_withdraws_the_invitations_for_good() {
+    let Ada { node, .. } = &Ada::new().await;
+    ok(node, "ada", "POST rooms", json!({"room": "attic", "kind": "group"})).await;
+    for user in ["cy", "dan", "eli"] {
+        ok(node, "root", "POST users", json!({"user": user})).await;
+        ok(node, "ada", &format!("PUT rooms/board/invitations/{user}"), Value::Null).await;
+    }
+    ok(node, "ada", "PUT rooms/attic/invitations/cy", Value::Null).await;
+    ok(node, "ada", "DELETE rooms/attic", Value::Null).await;
+    ok(node, "root", "PUT rooms/board/invitations/ann", Value::Null).await;
+    ok(node, "root", "PATCH users/ada", json!({"user": "ida"})).await;
+    let mut sent = list(node, "root", "users/ida/access").await;
+    sent.retain(|entry| entry["kind"] == "invitation");
+    assert_eq!(column(&sent, "name"), "cy dan eli cy");
+    assert_eq!(column(&sent, "room"), "board board board -");
+
+    ok(node, "root", "POST users/ida/removal", json!({"take_over": false})).await;
+    let mut left = list(node, "root", "rooms/board/access").await;
+    left.retain(|entry| entry["kind"] == "invitation");
+    assert_eq!(column(&left, "name"), "ann");
 }

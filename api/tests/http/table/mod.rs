@@ -143,7 +143,8 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
         (_, "/v1/me/erasure" | "/v1/erasure-requests/{user}" | "/v1/erasure-requests/{user}/approve", "conflict") => {
             Some("only below cluster version 7, or for the last admin; see `erasure_requests.txt`")
         }
-        (_, "/v1/users/{user}/dependents" | "/v1/removals/{user_id}", "conflict") => {
+        (_, "/v1/removals/{user_id}", "conflict") => Some("only below cluster version 7"),
+        (_, pattern, "conflict") if pattern.ends_with("/dependents") || pattern.ends_with("/takeover") => {
             Some("only below cluster version 7")
         }
         (_, pattern, "conflict") if pattern.contains("/access") => Some("only below cluster version 7"),

@@ -26,7 +26,7 @@ pub(crate) use self::grant::Grant;
 pub use self::grant::Source;
 #[doc(hidden)]
 pub use self::standing::Kind;
-pub(crate) use self::standing::{Delegation, Standing, check_session};
+pub(crate) use self::standing::{Delegation, Loss, Standing, check_session};
 use crate::accounts::sessions;
 #[doc(hidden)]
 pub use crate::engine::account_state::Rest;

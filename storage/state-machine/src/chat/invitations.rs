@@ -46,7 +46,7 @@ pub struct InvitationRow {
 }
 
 impl InvitationRow {
-    fn inviter<V: View>(&self, read: &Reader<'_, V>) -> Result<Option<UserId>, Fatal> {
+    pub(crate) fn inviter<V: View + ?Sized>(&self, read: &Reader<'_, V>) -> Result<Option<UserId>, Fatal> {
         match self.by_id.0 {
             None => Ok(read.user_named(&self.by)?.map(|user| user.id)),
             known => Ok(known),

@@ -10,6 +10,7 @@ use std::ops::Range;
 
 use crate::access::content::decode_unrestricted;
 use crate::access::room_state::TimelineRow;
+use crate::accounts::grants::dismissal::handover;
 use crate::chat::files::DeleteFile;
 use crate::chat::files::references::FILE_ROOMS_MAX;
 use crate::chat::rooms::retained;
@@ -141,6 +142,8 @@ impl LaterDeletions {
                 ("reports", KeyGroup::all::<at::Report>()),
                 ("rooms", KeyGroup::all::<at::Room>()),
                 ("rooms_without_undo", KeyGroup::all::<at::RetainedRoom>()),
+                // These are not deleted, so they never count.
+                ("grants", KeyGroup::all::<at::Grants>()),
                 ("users", KeyGroup::all::<at::User>()),
                 ("users_without_undo", KeyGroup::all::<at::RetainedUser>()),
                 ("files", KeyGroup::all::<at::File>()),
@@ -314,6 +317,7 @@ impl LaterDeletions {
                 let user = read.require(key)?.name;
                 DeleteUser { user }.into()
             }
+            Key::Grants(key) => return Ok(handover::repeat(context, &later, key.user)?),
             Key::File(key @ at::File { file }) if later.row(key)?.is_none() => match self.only {
                 Some(room) if read.row(at::FileRoom { file, room })?.is_none() => return Ok(()),
                 _ => DeleteFile::new(file).into(),

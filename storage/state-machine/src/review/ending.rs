@@ -5,8 +5,8 @@ use crate::accounts::{confirmation, password_reset};
 use crate::bus::consumers::{self, Queue};
 use crate::chat::invite_links::listed;
 use crate::chat::messages::scheduled;
-use crate::chat::push;
-use crate::chat::rooms::closing;
+use crate::chat::rooms::{closing, retained};
+use crate::chat::{invitations, push};
 use crate::engine::prelude::*;
 use crate::lists::commands::Command;
 use crate::matrix;
@@ -27,6 +27,7 @@ pub(super) enum Ending {
     Scheduled(UserId, String),
     Digests(UserId),
     PasswordLink(UserId),
+    Invitation(at::Invitation),
     RoomOfLink(at::InviteLink, RoomId),
     DefaultRoom(RoomId),
     Logins(RoomId),
@@ -62,6 +63,14 @@ impl Ending {
             Self::Scheduled(user, name) => scheduled::replace(context, at::Scheduled { user, name: &name }, None)?,
             Self::Digests(user) => digests::set(context, user, false).map(drop)?,
             Self::PasswordLink(user) => password_reset::delete_token(context, user)?,
+            Self::Invitation(at::Invitation { room, user }) => {
+                // The command may end several invitations to this room.
+                context.next_revision();
+                retained::open(context, room, |context| {
+                    let name = context.read().room(room)?.name;
+                    invitations::delete(context, (room, &name), user)
+                })?;
+            }
             Self::RoomOfLink(key, room) => listed::take_off(context, key, &[room])?,
             Self::DefaultRoom(room) => {
                 let (mut policy, ids) = (

@@ -64,12 +64,18 @@ impl AccessKind {
         matches!(self, Self::Password | Self::Identity | Self::Role | Self::Room)
     }
 
+    /// Returns the id after which the passwords, identities, roles or rooms of a list of dependents begin.
+    pub fn start(self) -> AccessId {
+        self.id(0)
+    }
+
     pub(super) fn id(self, number: u64) -> AccessId {
-        AccessId {
-            kind: self,
-            number,
-            part: 0,
-        }
+        self.id_of_two(number, 0)
+    }
+
+    pub(super) fn id_of_two(self, number: u64, part: u64) -> AccessId {
+        let kind = self;
+        AccessId { kind, number, part }
     }
 }
 
@@ -78,7 +84,7 @@ impl AccessKind {
 pub struct AccessId {
     pub kind: AccessKind,
     pub number: u64,
-    part: u64,
+    pub(super) part: u64,
 }
 
 impl AccessId {
@@ -93,10 +99,7 @@ impl AccessId {
 
     /// These ids have the order of the hooks' keys.
     pub(super) fn of_incoming(key: at::Incoming) -> Self {
-        Self {
-            part: number_of_hash(key.token),
-            ..AccessKind::IncomingHook.id(key.room.0)
-        }
+        AccessKind::IncomingHook.id_of_two(key.room.0, number_of_hash(key.token))
     }
 
     /// Returns the first key of an incoming hook that can follow this id.

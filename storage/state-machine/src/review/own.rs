@@ -10,8 +10,10 @@ use crate::accounts::sessions::{self, EndOneSession};
 use crate::accounts::{devices, password_reset};
 use crate::bus::consumers::{self, Queue, QueueKind, QueueRow};
 use crate::bus::incoming::{self, IncomingRow};
+use crate::chat::invitations::InvitationRow;
 use crate::chat::invite_links::listed::{self, ListedLink};
 use crate::chat::messages::scheduled;
+use crate::chat::rooms::retained;
 use crate::engine::owner_index::{OwnedRows, Owner};
 use crate::engine::prelude::*;
 use crate::matrix;
@@ -97,33 +99,56 @@ impl<V: View + ?Sized> Holder<'_, V> {
 
     pub(super) fn queues(&self, kind: QueueKind) -> Result<Vec<Access>, Fatal> {
         let all = consumers::all(self.read, kind)?.into_iter();
-        all.filter(|(_, row)| row.delegation().is_some_and(|it| it.is_for(self.user)))
+        all.filter(|(_, row)| row.delegation().is_some_and(|it| it.user() == self.user))
             .map(|(queue, row)| of_queue(self.read, queue, &row, Some(self.user)))
             .collect()
     }
 
-    /// The index of owners leads to the rooms in which the user has had a hook.
-    pub(super) fn incoming_hooks(&self, after: Option<AccessId>) -> Result<Found, Fatal> {
+    pub(super) fn incoming_hooks(&self, after: Option<AccessId>, limit: u32) -> Result<Found, Fatal> {
         let (owners, from) = (
             [Owner::user(self.user)],
             AccessId::incoming_after(after, self.read.space),
         );
-        let mut rows = OwnedRows::new(self.read, &owners, at::Incoming::TAG, &from)?;
-        let (mut found, mut searched) = (Found::default(), 0);
-        while let Some(some) = rows.read_some()? {
-            searched += some.len().max(1);
-            for (key, value) in &some {
-                let (key, row) = (at::Incoming::decode(key)?, IncomingRow::from_bytes(value)?);
-                found.reached = Some(AccessId::of_incoming(key));
-                if row.sender == self.user {
-                    found.entries.push(of_incoming(self.read, key, row, Some(self.user))?);
-                }
-            }
-            if searched >= SEARCHED_ROWS_MAX && found.reached.is_some() {
-                return Ok(found);
-            }
+        let rows = OwnedRows::new(self.read, &owners, at::Incoming::TAG, &from)?;
+        search(rows, limit, |key, value| {
+            let (key, row) = (at::Incoming::decode(key)?, IncomingRow::from_bytes(value)?);
+            let entry = (row.sender == self.user).then(|| of_incoming(self.read, key, row, Some(self.user)));
+            Ok((AccessId::of_incoming(key), entry.transpose()?))
+        })
+    }
+
+    /// Returns the open invitations to rooms that the user has sent, under any of their names.
+    pub(super) fn invitations(&self, after: Option<AccessId>, limit: u32) -> Result<Found, Fatal> {
+        let mut names = self.read.former_names(self.user)?;
+        names.extend(self.read.name_of(self.user)?);
+        let owners: Vec<Owner> = names.iter().map(|name| Owner::name(name)).collect();
+        let from = after.map_or(Vec::new(), |id| successor(&invitation_key(id).encode(self.read.space)));
+        let rows = OwnedRows::new(self.read, &owners, at::Invitation::TAG, &from)?;
+        search(rows, limit, |key, value| {
+            let key = at::Invitation::decode(key)?;
+            let entry = self.of_invitation(key, &InvitationRow::from_bytes(value)?)?;
+            Ok((invitation_id(key), entry))
+        })
+    }
+
+    pub(super) fn invitation(&self, id: AccessId) -> Result<Option<Access>, Fatal> {
+        let key = invitation_key(id);
+        self.read
+            .row(key)?
+            .map_or(Ok(None), |row| self.of_invitation(key, &row))
+    }
+
+    fn of_invitation(&self, key: at::Invitation, row: &InvitationRow) -> Result<Option<Access>, Fatal> {
+        let read = self.read;
+        if row.inviter(read)? != Some(self.user) || retained::find(read, key.room)?.is_none() {
+            return Ok(None);
         }
-        Ok(found.entries.into())
+        let mut entry = Access::new(invitation_id(key), Ending::Invitation(key));
+        (entry.name, entry.room) = (read.name_of(key.user)?, room_name(read, key.room)?);
+        entry.created_at_ms = Some(row.at_ms);
+        // A deleted room or user can come back with the invitation.
+        let is_paused = entry.name.is_none() || entry.room.is_none();
+        Ok(Some(entry.paused_if(is_paused).ended_if(row.has_ended(read)?)))
     }
 
     pub(super) fn incoming_hook(&self, id: AccessId) -> Result<Option<Access>, Fatal> {
@@ -204,6 +229,37 @@ impl<V: View + ?Sized> Holder<'_, V> {
             _ => Ok(None),
         }
     }
+}
+
+/// Reads rows until it has more than `limit` entries, or has searched as many rows as a page may. `entry` returns the id
+/// of a row, and its entry if it belongs into the list.
+fn search<V: View + ?Sized>(
+    mut rows: OwnedRows<'_, V>,
+    limit: u32,
+    entry: impl Fn(&[u8], &[u8]) -> Result<(AccessId, Option<Access>), Fatal>,
+) -> Result<Found, Fatal> {
+    let (mut found, mut searched) = (Found::default(), 0);
+    while let Some(some) = rows.read_some()? {
+        searched += some.len().max(1);
+        for (key, value) in &some {
+            let (id, entry) = entry(key, value)?;
+            found.reached = Some(id);
+            found.entries.extend(entry);
+        }
+        if found.entries.len() > limit as usize || (searched >= SEARCHED_ROWS_MAX && found.reached.is_some()) {
+            return Ok(found);
+        }
+    }
+    Ok(found.entries.into())
+}
+
+fn invitation_id(key: at::Invitation) -> AccessId {
+    Kind::Invitation.id_of_two(key.room.0, key.user.0)
+}
+
+fn invitation_key(id: AccessId) -> at::Invitation {
+    let (room, user) = (RoomId(id.number), UserId(id.part));
+    at::Invitation { room, user }
 }
 
 pub(super) fn id_of_session(row: &SessionRow) -> AccessId {

@@ -14,7 +14,7 @@ use crate::{fields, names};
 /// The maximum number of entries that one command ends.
 pub const ENDED_MAX: u32 = 25;
 
-const KINDS: [Kind; 19] = [
+const KINDS: [Kind; 20] = [
     Kind::Session,
     Kind::App,
     Kind::Key,
@@ -34,6 +34,7 @@ const KINDS: [Kind; 19] = [
     Kind::Identity,
     Kind::Email,
     Kind::LoginRoom,
+    Kind::Invitation,
 ];
 
 /// Returns the kind under which a user's list shows a delegation. So a new one cannot be left out by mistake.
@@ -133,7 +134,8 @@ impl<V: View + ?Sized> Holder<'_, V> {
             Kind::Pusher => self.pushers()?,
             Kind::Hook => self.queues(QueueKind::Hook)?,
             Kind::Consumer => self.queues(QueueKind::Group)?,
-            Kind::IncomingHook => return self.incoming_hooks(after),
+            Kind::IncomingHook => return self.incoming_hooks(after, limit),
+            Kind::Invitation => return self.invitations(after, limit),
             Kind::InviteLink => self.invite_links(after, limit)?,
             Kind::Scheduled => self.scheduled()?,
             Kind::Digest => self.digest()?,
@@ -141,30 +143,28 @@ impl<V: View + ?Sized> Holder<'_, V> {
             Kind::Password | Kind::Passkey | Kind::Authenticator | Kind::Identity | Kind::Email | Kind::LoginRoom => {
                 self.ways_to_sign_in(kind)?
             }
-            Kind::Invitation | Kind::DefaultRoom | Kind::Login | Kind::JoinRule | Kind::Role | Kind::Room => Vec::new(),
+            Kind::DefaultRoom | Kind::Login | Kind::JoinRule | Kind::Role | Kind::Room => Vec::new(),
         }))
     }
+}
 
-    /// Returns the entries with these ids, which are of one kind. It reads only the rows that can have them.
-    fn find_listed(&self, ids: &[AccessId]) -> Result<Vec<Access>, Fatal> {
-        let mut entries = Vec::new();
-        match ids.first().map(|id| id.kind) {
-            Some(Kind::IncomingHook) => {
-                for id in ids {
-                    entries.extend(self.incoming_hook(*id)?);
-                }
+/// Returns the user's entries with these ids, which are of one kind. It reads only the rows that can have them.
+fn entries_of<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, ids: &[AccessId]) -> Result<Vec<Access>, Fatal> {
+    let current = None;
+    let (holder, mut entries) = (Holder { read, user, current }, Vec::new());
+    for id in ids {
+        match id.kind {
+            Kind::IncomingHook => entries.extend(holder.incoming_hook(*id)?),
+            Kind::Invitation => entries.extend(holder.invitation(*id)?),
+            Kind::InviteLink => entries.extend(holder.invite_link(Revision(id.number))?),
+            kind => {
+                entries = holder.find(kind, None, ENDED_MAX)?.entries;
+                break;
             }
-            Some(Kind::InviteLink) => {
-                for id in ids {
-                    entries.extend(self.invite_link(Revision(id.number))?);
-                }
-            }
-            Some(kind) => entries = self.find(kind, None, ENDED_MAX)?.entries,
-            None => {}
         }
-        entries.retain(|entry| ids.contains(&entry.id));
-        Ok(entries)
     }
+    entries.retain(|entry| ids.contains(&entry.id));
+    Ok(entries)
 }
 
 /// Ends entries of a user's list.
@@ -248,6 +248,9 @@ impl Rules for EndAccess {
             }
             confirmation::check_removal(context, user)?;
         }
+        if is_one && entries_of(&read, user, self.scope.ids())?.is_empty() {
+            return Err(AccountRefusal::NoSuchAccess.into());
+        }
         context.check_conditions(None)?;
         context.drop_conditions();
         if self.scope == Scope::Rest {
@@ -262,11 +265,7 @@ impl Rules for EndAccess {
         }
         // Each kind is read only now, because a session takes its devices with it.
         for ids in self.scope.ids().chunk_by(|one, next| one.kind == next.kind) {
-            let (read, current) = (&context.read(), None);
-            let entries = Holder { read, user, current }.find_listed(ids)?;
-            if is_one && entries.is_empty() {
-                return Err(AccountRefusal::NoSuchAccess.into());
-            }
+            let entries = entries_of(&context.read(), user, ids)?;
             for ending in entries.into_iter().filter_map(|entry| entry.ending) {
                 ending.apply(context)?;
             }

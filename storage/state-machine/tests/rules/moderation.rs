@@ -5,6 +5,7 @@ mod large_rooms;
 mod low_disk;
 mod owners;
 pub(crate) mod random;
+mod restored_removal;
 mod steps;
 pub(crate) mod undo;
 

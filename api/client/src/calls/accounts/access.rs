@@ -15,8 +15,8 @@ pub struct Access {
     pub id: String,
     /// For a user: `session`, `app`, `key`, `matrix_device`, `device`, `pusher`, `hook`, `consumer`, `incoming_hook`,
     /// `invite_link`, `scheduled_message`, `digest`, `password_link`, `password`, `passkey`, `authenticator`, `identity`,
-    /// `email` or `login_room`. For a room: `hook`, `consumer`, `incoming_hook`, `invite_link`, `invitation`,
-    /// `default_room`, `login` or `join_rule`. Later releases may add kinds.
+    /// `email`, `login_room` or `invitation`. For a room: `hook`, `consumer`, `incoming_hook`, `invite_link`,
+    /// `invitation`, `default_room`, `login` or `join_rule`. Later releases may add kinds.
     pub kind: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
@@ -82,7 +82,7 @@ pub struct EndedAccess {
     pub ended: u64,
 }
 
-/// Something that another user or a room would lose with a user.
+/// Something that another user or a room would lose, with a user or by `strict_grants`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Dependent {
@@ -96,7 +96,7 @@ pub struct Dependent {
     pub room: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// False for a token, which the person has seen. It ends in any case.
+    /// True for a password, an identity, a role and a room. The others end in any case, and must be made again.
     pub can_take_over: bool,
 }
 
@@ -142,6 +142,9 @@ crate::endpoints! {
     pub END_ROOM_ACCESS: DELETE "/v1/rooms/{room}/access/{entry}";
     pub ALLOW_ROOM_ACCESS: PUT "/v1/rooms/{room}/access/{entry}";
     pub LIST_DEPENDENTS: GET "/v1/users/{user}/dependents" -> DependentList;
+    pub TAKE_OVER: POST "/v1/users/{user}/takeover";
+    pub LIST_POLICY_DEPENDENTS: GET "/v1/policy/dependents" -> DependentList;
+    pub TAKE_OVER_FROM_FORMER_ADMINS: POST "/v1/policy/takeover";
     pub REMOVE_USER: POST "/v1/users/{user}/removal" (NewRemoval) -> Removal;
     pub GET_REMOVAL: GET "/v1/removals/{user_id}" -> Removal;
 }
@@ -178,6 +181,21 @@ impl Client {
     /// Returns one page of what others would lose with a user. For admins. `limit` is 1 to 500.
     pub async fn dependents(&self, user: &str, limit: u32, cursor: Option<&str>) -> Result<DependentList, Error> {
         self.call(LIST_DEPENDENTS, [&user])?.page(limit, cursor).await
+    }
+
+    /// Takes over the passwords, identities and roles that this admin has set, so that they outlive that admin's role.
+    pub async fn take_over(&self, admin: &str) -> Result<(), Error> {
+        self.call(TAKE_OVER, [&admin])?.idempotent().await
+    }
+
+    /// Returns one page of what would end if `strict_grants` were turned on. For admins. `limit` is 1 to 500.
+    pub async fn policy_dependents(&self, limit: u32, cursor: Option<&str>) -> Result<DependentList, Error> {
+        self.call(LIST_POLICY_DEPENDENTS, [])?.page(limit, cursor).await
+    }
+
+    /// Takes over the passwords, identities and roles that former admins have set, so that `strict_grants` keeps them.
+    pub async fn take_over_from_former_admins(&self) -> Result<(), Error> {
+        self.call(TAKE_OVER_FROM_FORMER_ADMINS, [])?.idempotent().await
     }
 
     /// Ends all of a user's access, and deletes the account. For admins. The call is not repeated if its outcome is

@@ -97,6 +97,15 @@ impl Standing {
     }
 }
 
+/// A step of an admin that takes access from people whom it does not name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Loss {
+    /// This user is removed.
+    Removal(UserId),
+    /// The policy's `strict_grants` is turned on.
+    StrictGrants,
+}
+
 /// A thing that acts for a user. Only [`Self::standing`] gives a caller with the role of a user who makes no request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Delegation {
@@ -125,13 +134,28 @@ impl Delegation {
         &self.grant
     }
 
-    /// Returns the user for whom the thing acts, if it derives from this admin.
-    pub(crate) fn user_through(&self, admin: UserId) -> Option<UserId> {
-        (self.user != admin && self.grant.sources.contains(&Source::Admin(admin))).then_some(self.user)
+    pub(crate) fn user(&self) -> UserId {
+        self.user
     }
 
-    pub(crate) fn is_for(&self, user: UserId) -> bool {
-        self.user == user
+    /// Returns whether the thing has not ended yet, and would end by this loss. A removed user's own things do not count.
+    pub(crate) fn would_end<V: View + ?Sized>(&self, read: &Reader<'_, V>, loss: Loss) -> Result<bool, Fatal> {
+        let mut depends = self.grantor.map(Loss::Removal) == Some(loss);
+        for &source in &self.grant.sources {
+            depends |= match (loss, source) {
+                (Loss::Removal(user), Source::Admin(admin)) => admin == user && policy::current(read)?.strict_grants.0,
+                // A removal ends the user's keys together with what they have made.
+                (Loss::Removal(user), Source::Key(owner, key)) => {
+                    owner == user && keys::session_row(read, owner, key)?.is_some()
+                }
+                (Loss::StrictGrants, Source::Admin(admin)) => !account::is_admin_since(read, admin, self.grant.made)?,
+                (Loss::StrictGrants, Source::Key(owner, key)) => {
+                    !keys::stands(read, owner, key, true, read.system()?.elapsed_ms)?
+                }
+                _ => false,
+            };
+        }
+        Ok(depends && loss != Loss::Removal(self.user) && !self.standing(read, 0)?.has_ended())
     }
 
     /// Returns whether the thing may act at `now_ms`, or at the stored time of the replicated clock if that is later.

@@ -44,8 +44,15 @@ pub(crate) fn of_maker<V: View + ?Sized>(
     Ok(links.into_iter().map(ListedLink::of).collect())
 }
 
-pub(crate) fn of_everybody<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Vec<ListedLink>, Fatal> {
-    Ok(all(read)?.into_iter().map(ListedLink::of).collect())
+/// Returns up to `limit` links of all makers, from this key on.
+pub(crate) fn from<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    first: at::InviteLink,
+    limit: usize,
+) -> Result<Vec<ListedLink>, Fatal> {
+    let (maker, link) = (UserId(u64::MAX), Revision(0));
+    let links: Vec<Stored> = read.rows(first..at::InviteLink { maker, link }, false, limit)?;
+    Ok(links.into_iter().map(ListedLink::of).collect())
 }
 
 pub(crate) fn into_room<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<ListedLink>, Fatal> {

@@ -1,10 +1,10 @@
-//! Lets an admin take over the passwords, roles and identities that another admin has set, before that admin leaves.
+//! Lets an admin take over the passwords, roles and identities that another admin has set, before they are removed.
 
 use std::collections::btree_map::{BTreeMap, Entry};
 
 use super::{Given, GrantsRow};
-use crate::accounts::grants::GRANTS;
-use crate::accounts::in_person;
+use crate::accounts::grants::{GRANTS, Loss, is_valid};
+use crate::accounts::{identities, in_person};
 use crate::engine::prelude::*;
 use crate::{fields, names};
 
@@ -13,16 +13,16 @@ pub const USERS_MAX: u32 = 500;
 /// The maximum number of admins through whom the caller's role is traced.
 const CHAIN_MAX: usize = 100;
 
-/// Makes the caller the source of what `admin` has set for these users. Admins only.
+/// Makes the caller the source of what `admin`, or else any former admin, has set for these users. Admins only.
 ///
 /// ```script
 /// raise-version 7
 /// create-user ada
 /// update-user ada role=admin
 /// @ada create-user ben password_hash=secret
-/// @ben TakeOver ada 1 2
-/// TakeOver ada 1 2
-/// TakeOver ada 1 2
+/// @ben TakeOver Some ada 1 2
+/// TakeOver Some ada 1 2
+/// TakeOver Some ada 1 2
 /// ---
 /// 1 @0 version=7
 /// 2 @1 user ada id=1 rev=1 created_at=0
@@ -34,7 +34,7 @@ const CHAIN_MAX: usize = 100;
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct TakeOver {
-    pub admin: String,
+    pub admin: Option<String>,
     pub users: Vec<UserId>,
 }
 
@@ -43,21 +43,27 @@ impl Rules for TakeOver {
     const IN_MATRIX: InMatrix = InMatrix::Nothing;
 
     fn audit(&self) -> Audit {
-        Audit::of(AuditAction::TakeOver).user(&self.admin)
+        let audit = Audit::of(AuditAction::TakeOver);
+        match &self.admin {
+            Some(admin) => audit.user(admin),
+            None => audit,
+        }
     }
 
     fn check(&mut self) -> Result<(), Rejection> {
-        names::check("admin", &self.admin)?;
+        self.admin.iter().try_for_each(|admin| names::check("admin", admin))?;
         fields::range("the number of users", self.users.len() as u64, 0, USERS_MAX.into())
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         let (read, caller) = (context.read(), context.caller.id);
-        let admin = read.require_user(&context.caller, &self.admin)?.id;
+        let admin = self.admin.map(|name| read.require_user(&context.caller, &name));
+        let admin = admin.transpose()?.map(|user| user.id);
         PrivilegedAction::RemoveUsers.only_if(context.caller.is_admin())?;
         // The caller's own role must not come to depend on itself. Otherwise it would outlive the dismissal of the admin
         // who appointed the one that leaves. So those from whom the caller has the role move up to that admin.
-        let (chain, above) = (chain_of(&read, caller)?, admin_of(&read, admin, Given::Role)?);
+        let above = admin.map(|admin| admin_of(&read, admin, Given::Role));
+        let (chain, above) = (chain_of(&read, caller)?, above.transpose()?.flatten());
         if self.users.iter().any(|user| chain.contains(user)) {
             in_person::check(context)?;
         }
@@ -67,8 +73,15 @@ impl Rules for TakeOver {
             let before = context.read().row(key)?.unwrap_or_default();
             let heir = if chain.contains(&user) { above } else { Some(caller) };
             let heir = heir.filter(|heir| ![UserId::ROOT, user].contains(heir));
-            let moved = |&(grant, by): &(Given, UserId)| Some((grant, if by == admin { heir? } else { by }));
-            let row = GrantsRow(before.0.iter().filter_map(moved).collect());
+            let mut row = GrantsRow::default();
+            for &(given, by) in &before.0 {
+                let is_taken = match admin {
+                    Some(admin) => by == admin,
+                    None => !is_admin(&context.read(), by)?,
+                };
+                row.0
+                    .extend(if is_taken { heir } else { Some(by) }.map(|by| (given, by)));
+            }
             match row.0.is_empty() {
                 _ if row == before => continue,
                 true => context.delete(key),
@@ -78,6 +91,10 @@ impl Rules for TakeOver {
         }
         Ok(Applied::new(Changed))
     }
+}
+
+fn is_admin<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<bool, Fatal> {
+    is_valid(read, Since(Some(user)))
 }
 
 /// Returns the user, the admin who gave them their role, and so on.
@@ -102,26 +119,70 @@ pub(crate) fn admin_of<V: View + ?Sized>(
     Ok(grants.into_iter().find(|it| it.0 == grant).map(|(_, admin)| admin))
 }
 
-/// Returns up to `limit` users who have grants, from `first` on, each with those of them that depend on `admin`. These
-/// were set by that admin, or by one whose role goes back to that admin.
-pub(crate) fn set_by<V: View + ?Sized>(
+/// Returns up to `limit` users who have grants, from `first` on, each with those of them that would be lost. These were
+/// set by an admin who leaves or has left, or by one whose role goes back to such an admin.
+pub(crate) fn lost_with<V: View + ?Sized>(
     read: &Reader<'_, V>,
-    admin: UserId,
+    loss: Loss,
     first: UserId,
     limit: usize,
 ) -> Result<Vec<(UserId, Vec<Given>)>, Fatal> {
+    let loses_role = |admin| -> Result<bool, Fatal> {
+        let chain = chain_of(read, admin)?;
+        match loss {
+            Loss::Removal(user) => Ok(chain.contains(&user)),
+            Loss::StrictGrants => (chain.into_iter()).try_fold(false, |lost, user| Ok(lost || !is_admin(read, user)?)),
+        }
+    };
     let [from, to] = [first, UserId(u64::MAX)].map(|user| at::Grants { user });
-    let (mut depends, mut found) = (BTreeMap::new(), Vec::new());
+    let (mut known, mut found) = (BTreeMap::new(), Vec::new());
     for (at::Grants { user }, GrantsRow(grants)) in read.rows(from..to, false, limit)? {
         let mut lost = Vec::new();
-        for (grant, by) in grants.into_iter().filter(|_| user != admin) {
-            let is_lost = match depends.entry(by) {
+        for (given, by) in grants.into_iter().filter(|_| loss != Loss::Removal(user)) {
+            let is_lost = match known.entry(by) {
                 Entry::Occupied(known) => *known.get(),
-                Entry::Vacant(new) => *new.insert(chain_of(read, by)?.contains(&admin)),
+                Entry::Vacant(new) => *new.insert(loses_role(by)?),
             };
-            lost.extend(is_lost.then_some(grant));
+            lost.extend(is_lost.then_some(given));
         }
         found.push((user, lost));
     }
     Ok(found)
+}
+
+/// Repeats a take-over in a restored state that is about to repeat the deletion of its admin. It recognises one by what
+/// the user still has in the `later` state. Takes no revision.
+pub(crate) fn repeat<V: View>(
+    context: &mut Context<'_, V>,
+    later: &Reader<'_, dyn View + '_>,
+    user: UserId,
+) -> Result<(), Fatal> {
+    let (read, key) = (context.read(), at::Grants { user });
+    let (Some(account), Some(later_account)) = (read.row(at::User { user })?, later.row(at::User { user })?) else {
+        return Ok(());
+    };
+    let (before, mut row) = (read.require(key)?, GrantsRow::default());
+    for &(given, by) in &before.0 {
+        let is_unchanged = match given {
+            Given::Password => later_account.password_hash == account.password_hash,
+            Given::Role => later_account.role == account.role,
+            Given::Identity(_) => {
+                let linked = identities::identities_of(later.view, later.space, user)?;
+                linked.iter().any(|identity| Given::of(identity) == given)
+            }
+        };
+        let heir = match admin_of(later, user, given)? {
+            _ if !is_unchanged || later.name_of(by)?.is_some() => Some(by),
+            // The restored state does not have the admins who were appointed later.
+            Some(heir) if heir == by || is_admin(&read, heir)? => Some(heir),
+            _ => None,
+        };
+        row.0.extend(heir.map(|heir| (given, heir)));
+    }
+    match row.0.is_empty() {
+        _ if row == before => {}
+        true => context.delete_invisible(key),
+        false => context.put_invisible(key, &row),
+    }
+    Ok(())
 }

@@ -1,0 +1,139 @@
+//! Routes that list what others would lose with a user or by `strict_grants`, and that take it over.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::accounts::grants::dismissal::handover::{TakeOver, USERS_MAX};
+use quorate_state_machine::review::dependents::ListDependents;
+use quorate_state_machine::review::{Access, AccessId, AccessKind};
+use quorate_state_machine::{Code, Position, PutMember, Role, UserId};
+
+use super::access::{ask, next_cursor, page_params, step};
+use crate::http::cursor::List;
+use crate::http::operation::Operation;
+use crate::http::problem::Problem;
+use crate::http::reply::{self, ResponseExt};
+use crate::http::request::Call;
+use crate::routes::{Table, with_next_link};
+
+const LIST: List = List('L');
+
+pub(super) fn routes(table: Table) -> Table {
+    table
+        .add(
+            Operation::new(wire::LIST_DEPENDENTS, "List what others would lose with a user")
+                .description(
+                    "For admins and root. Passwords, identities and roles are lost only under `strict_grants`. A page \
+                     may be short or empty, so go on while it has a `next_cursor`.",
+                )
+                .errors(&[Code::Conflict])
+                .list(),
+            list_of_user,
+        )
+        .add(
+            Operation::new(wire::TAKE_OVER, "Take over what an admin has set")
+                .description(
+                    "For admins and root. The passwords, identities and roles that this admin has set for others then \
+                     depend on you. If your own role is among them, you may have to prove your identity first, with \
+                     `POST /v1/me/confirmation`. It is safe to repeat.",
+                )
+                .unconditional()
+                .without_idempotency_key()
+                .errors(&[Code::Conflict]),
+            take_over_from_user,
+        )
+        .add(
+            Operation::new(wire::LIST_POLICY_DEPENDENTS, "List what `strict_grants` would end")
+                .description(
+                    "For admins and root. These are the passwords, identities and roles that former admins have set, and \
+                     what was made with a key or by an admin that is gone. The list is empty if the field is on. A page \
+                     may be short or empty, so go on while it has a `next_cursor`.",
+                )
+                .errors(&[Code::Conflict])
+                .list(),
+            list_of_policy,
+        )
+        .add(
+            Operation::new(wire::TAKE_OVER_FROM_FORMER_ADMINS, "Take over what former admins have set")
+                .description(
+                    "For admins and root. Their passwords, identities and roles then depend on you, so they stay when \
+                     you turn `strict_grants` on. It is safe to repeat.",
+                )
+                .unconditional()
+                .without_idempotency_key()
+                .errors(&[Code::Conflict]),
+            take_over_from_former_admins,
+        )
+}
+
+async fn list_of_user(call: Call) -> Result<Response, Problem> {
+    list(&call, Some(call.name("user")?)).await
+}
+
+async fn list_of_policy(call: Call) -> Result<Response, Problem> {
+    list(&call, None).await
+}
+
+async fn take_over_from_user(call: Call) -> Result<Response, Problem> {
+    let position = take_over(&call, Some(&call.name("user")?), None).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_position(position))
+}
+
+async fn take_over_from_former_admins(call: Call) -> Result<Response, Problem> {
+    let position = take_over(&call, None, None).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_position(position))
+}
+
+async fn list(call: &Call, user: Option<String>) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (after, limit) = page_params(&params, LIST)?;
+    let intent = call.read_intent(&params)?;
+    let read = call.read(intent, ListDependents { user, after, limit }).await?;
+    let mut list = wire::DependentList::default();
+    list.next_cursor = next_cursor(LIST, read.answer.next);
+    list.dependents = read.answer.items.into_iter().map(render).collect();
+    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
+    Ok(with_next_link(response, call, &params, list.next_cursor.as_deref()))
+}
+
+/// Returns whether the user has a dependent after this id.
+pub(super) async fn has_any(call: &Call, user: &str, mut after: Option<AccessId>) -> Result<bool, Problem> {
+    loop {
+        let (user, limit) = (Some(user.to_owned()), 1);
+        let page = ask(call, ListDependents { user, after, limit }).await?;
+        after = page.next;
+        if !page.items.is_empty() || after.is_none() {
+            return Ok(!page.items.is_empty());
+        }
+    }
+}
+
+/// Takes over what `admin`, or else any former admin, has set. `owner` gets the rooms that have no other owner.
+pub(super) async fn take_over(call: &Call, admin: Option<&str>, owner: Option<&str>) -> Result<Position, Problem> {
+    let mut after = Some(AccessKind::Password.start());
+    loop {
+        let (admin, limit) = (admin.map(str::to_owned), USERS_MAX);
+        let user = admin.clone();
+        let page = ask(call, ListDependents { user, after, limit }).await?;
+        let (rooms, given): (Vec<_>, Vec<_>) = page.items.into_iter().partition(|it| it.id.kind == AccessKind::Room);
+        // This may be refused until the caller confirms their session, so it comes before the rooms change.
+        let users = given.iter().map(|it| UserId(it.id.number)).collect();
+        let position = call.write(step(call)?, TakeOver { admin, users }).await?.position;
+        for (room, owner) in rooms.into_iter().filter_map(|it| it.room.zip(owner)) {
+            let (user, role) = (owner.to_owned(), Some(Role::Owner));
+            call.write(step(call)?, PutMember { room, user, role }).await?;
+        }
+        after = page.next;
+        if after.is_none() {
+            return Ok(position);
+        }
+    }
+}
+
+fn render(entry: Access) -> wire::Dependent {
+    let mut shown = wire::Dependent::default();
+    (shown.id, shown.kind) = (entry.id.to_string(), entry.id.kind.name().to_owned());
+    (shown.user, shown.room, shown.name) = (entry.user, entry.room, entry.name);
+    shown.can_take_over = entry.id.kind.can_be_taken_over();
+    shown
+}
