@@ -9,7 +9,7 @@ use serde_json::Value;
 pub(super) const PROFILE: &str = "profile";
 
 /// Returns the `subject` of a command that can put text before others. A new such command needs a line here, in
-/// [`destination_of`] if it is about an existing room, and in [`visit`].
+/// [`destination_of`] if it is about an existing room, and in [`visit`]. A test asks about each new command.
 pub(super) fn subject_of(command: &Command) -> Option<&'static str> {
     Some(match command {
         Command::React(react) if react.there => "reaction",
@@ -161,4 +161,60 @@ pub(super) fn texts_of(command: &mut Command) -> Vec<String> {
     let mut texts = Vec::new();
     visit(command, &mut |text| texts.push(text.clone()));
     texts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// All commands, by what happens to their texts.
+    const DECIDED: &[&str] = &[
+        // Checks see their texts: see `is_message`, `check_sign_up` and this file.
+        "SendMessages EditMessage UpdateMessage StartStreaming SendEvent IfUnencrypted React CreateUser SignUp",
+        "SignUpWithLink UpdateUser UpdateUserFlags CreateRoom CreateUnlistedRoom UpdateRoom SetListed UpdatePosting",
+        "HideHistory CreateMatrixRoom PutAlias BanUser",
+        // Others get their texts only with a message or a preview that checks have seen.
+        "AddFile FinishUpload AddIncoming Checkpoint PutScheduled SendScheduled StoreLinkPreview",
+        // Their texts come from admins, services, bridges or issuers, which are exempt.
+        "Transact PutRecord PutInstance PutUserGroup SuspendUser Undelete PutCheck PutAppService PutBridge",
+        "AddServiceUser PublishBridgedRoom PutPushApp BlockApp SignInAs SignInWithIssuer SignInWithLogin LinkIdentity",
+        // Their texts are for the user and for admins. A report must be able to quote what a check refuses.
+        "ReportMessage PutData PutAccountData CreateSession OpenSession OpenServiceSession SignInWithFactor",
+        "RedeemLoginToken RedeemCode RefreshSession AddKey AddFactor EditDevices PutDevice RegisterDevice",
+        "RegisterChannel EditPusher EditPushRule PutNotifications",
+        // Their texts are for programs, or are addresses.
+        "AcquireLock ShareLock PutCandidate PutGroup PutHook SettleDeliveries StartCall JoinCall UploadKeys",
+        "PutSigningKeys AddSignatures SendToDevices EditKeyBackup SetAvatarUri UpgradeRoom PutReadMarkers",
+        "CreateInviteLink ChangeAddress",
+        // They have no free text, or only root, an admin or a node sends them.
+        "DeleteUser DeleteRoom PutMember RemoveMember RaiseVersion RedactMessage EndSession RenewLock ReleaseLock",
+        "AbandonLock DropWaiters Tick TrimJournal KeepPlace PinMessage EndOneSession AllowPassword SetPassword",
+        "PutReceipts ReadThread Invite BlockUser OpenDirect MuteRoom TrimRoom RedactAllOf AdvanceRedactions",
+        "CloseReport ProlongSession UnlinkIdentity KeepAudit NoteAudit SweepFiles ForgetDevice KeepPushKey ClaimDue",
+        "DeleteRecord DeleteInstance DeleteCandidate BreakLock DeleteQueue TakeDeliveries Requeue PauseHook",
+        "DeleteIncoming RemoveReaction ContinueCleanup UpdatePolicy DismissReport DeleteCheck EraseUser",
+        "ContinueErasure DeleteFile EraseDisks PrepareDiskErasure EraseReactionKeys ClaimIntoOutbox SettleOutbox",
+        "FollowThread SetFileLocation FinishFileMove RecordObject KeepSignInKey RemoveFactor CountGuess",
+        "ConfirmSession ChangePassword RevokeKey NoteKeyUse RequestStop AckDeliveries ExtendDeliveries LeaveCall",
+        "EnableMatrix ForgetRoom PublishRoom KeepUpload NoteSync ClaimKeys AdvanceAppService ConfirmWithIssuer",
+        "FreeFileSpace SetUndo ExpireDeletions ScheduleBackups UnscheduleBackups ClaimBackups NoteAccounts",
+        "WaiveAccounts UpdateStrictPolicy PruneOwners ClaimCalls SetLinkPreviews RemoveLinkPreview MarkImported",
+        "EndLogins PutRoomLevel SetInvitePolicy RevokeInviteLink AcceptInviteLink ArchiveRoom MarkUnread OpenNotes",
+        "CancelScheduled SetMailServer AdvanceMail ConfirmAddress RequestReset WantDigests Unsubscribe",
+        "NoteAccessToken ChangePasswordKeepingDevices Approve ReserveUpload ConfirmTime ContinueWork ExpireTimers",
+        "FinishDeletion PruneRows ChangeSettings UpdateWholePolicy DismissAdvice EraseMe WithdrawErasureRequest",
+        "AnswerErasureRequest EndReplayedSession RevokeKeyAndGrants NoteRefusedLogin LapseLogin EndAccess",
+        "EndRoomAccess AllowLogins TakeOver NoteIncomingUse",
+    ];
+
+    #[test]
+    fn each_command_is_checked_or_has_a_reason_not_to_be() {
+        let decided: Vec<&str> = DECIDED.iter().flat_map(|names| names.split(' ')).collect();
+        let missing: Vec<_> = Command::NAMES.iter().filter(|name| !decided.contains(name)).collect();
+        assert!(
+            missing.is_empty(),
+            "if {missing:?} can show others a text, add it to `subject_of` and `visit`. Then list it in `DECIDED`"
+        );
+        assert_eq!(decided.len(), Command::NAMES.len(), "a name is repeated or unknown");
+    }
 }

@@ -4,10 +4,13 @@ use std::collections::BTreeSet;
 
 use super::MEDIA;
 use crate::access::event_ids::Point;
-use crate::chat::files;
+use crate::access::room_state;
+use crate::chat::{checks, files};
 use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
+use crate::engine::version::SANCTIONS;
 use crate::lists::refusals::matrix::MatrixRefusal;
+use crate::matrix::rows::OriginalRow;
 use crate::matrix::send::attach_late_file;
 
 /// How long an id waits for its bytes, on the replicated clock.
@@ -118,6 +121,7 @@ impl Rules for FinishUpload {
             let is_there = message.as_ref().map_or(seq == Seq(0), |it| it.redacted_at_ms.is_none());
             if is_there && read.has_room(room)? {
                 if let Some(message) = message {
+                    remove_unchecked_name(context, (room, seq), file)?;
                     attach_late_file(context, (room, seq), message, file)?;
                 }
                 files::events::release(context, at::EventFiles { room, seq, point })?;
@@ -126,6 +130,26 @@ impl Rules for FinishUpload {
         }
         Ok(Applied::new(Changed))
     }
+}
+
+/// The room's checks saw the message before the file had a name. So the file keeps only a name that the message shows.
+fn remove_unchecked_name<V: View>(
+    context: &mut Context<'_, V>,
+    (room, seq): (RoomId, Seq),
+    file: FileId,
+) -> Result<(), Fatal> {
+    let read = context.read();
+    if context.version >= SANCTIONS
+        && !checks::applying(&read, &context.caller, room)?.is_empty()
+        && let Some(OriginalRow::Event(sent)) = read.unrestricted().row(at::Original { room, seq })?
+    {
+        let (content, mut row) = (room_state::parse(&sent.content), read.require(at::File { file })?);
+        let is_shown = |name: &String| content["filename"] == *name || content["body"] == *name;
+        if row.file.name.take_if(|name| !is_shown(name)).is_some() {
+            context.put(at::File { file }, &row);
+        }
+    }
+    Ok(())
 }
 
 /// Returns the user who may still upload the file.
