@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::access::bans::BanRow;
+use crate::accounts::former_accounts;
 use crate::engine::prelude::*;
 
 #[derive(Debug, Default)]
@@ -37,11 +38,11 @@ impl LaterExclusions {
             }
         }
         for (key, value) in later.pairs(&KeyGroup::of::<at::Ban>(room), usize::MAX)? {
-            let user = at::Ban::decode(&key)?.user;
+            let (banned, row) = (at::Ban::decode(&key)?.user, BanRow::from_bytes(&value)?);
             if earlier.view.get(&key)?.as_ref() != Some(&value)
-                && let Some(account) = later.row(at::User { user })?
+                && let Some((user, account)) = holder(&later, banned, &row)?
             {
-                let BanRow { until_ms, reason, .. } = BanRow::from_bytes(&value)?;
+                let BanRow { until_ms, reason, .. } = row;
                 let ban = LaterBan {
                     user: account.name,
                     user_created_at_ms: account.created_at_ms,
@@ -53,4 +54,15 @@ impl LaterExclusions {
         }
         Ok(())
     }
+}
+
+/// Returns the account that the room lists as banned: the user, their successor, or a deleted user who can come back.
+fn holder(read: &Reader<'_, dyn View + '_>, banned: UserId, ban: &BanRow) -> Result<Option<(UserId, UserRow)>, Fatal> {
+    let Some(name) = former_accounts::listed_name(read, banned, ban.spared.0)? else {
+        return Ok(None);
+    };
+    Ok(Some(match read.user_named(&name)? {
+        Some(user) => (user.id, read.user(user.id)?),
+        None => (banned, read.require(at::RetainedUser { user: banned })?.account),
+    }))
 }

@@ -12,6 +12,7 @@ mod files;
 mod followers;
 mod format_1;
 mod indexes;
+mod later_exclusions;
 mod line;
 mod locks;
 mod mail;
