@@ -12,7 +12,6 @@ mod files;
 mod followers;
 mod format_1;
 mod indexes;
-mod later_exclusions;
 mod line;
 mod locks;
 mod mail;

@@ -2,6 +2,7 @@
 
 mod large;
 mod large_rooms;
+mod later_exclusions;
 mod low_disk;
 mod owners;
 pub(crate) mod random;
