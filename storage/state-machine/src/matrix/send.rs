@@ -61,7 +61,12 @@ impl SendEvent {
             self.kind == POWER_LEVELS || (self.content.contains("\"m.new_content\"") && mentions_room());
         // Four tags of HTML take about as long to sanitise as a row takes to write.
         let text_rows = self.content.len() / 256 + self.content.matches('<').count() / 4;
-        3000 * usize::from(reaches_members) + text_rows + 8 * self.content.matches("\"@").count()
+        // A join may accept an invitation's role. It then rewrites the power levels, which can be as large as an event.
+        let is_join = self.kind == MEMBER && self.content.contains("\"join\"");
+        3000 * usize::from(reaches_members)
+            + 40 * usize::from(is_join)
+            + text_rows
+            + 8 * self.content.matches("\"@").count()
     }
 
     /// Creates an event that is neither state nor a redaction.

@@ -69,7 +69,13 @@ type Grow = fn(&World, Range<usize>) -> Vec<Envelope>;
 
 #[test]
 fn everyday_commands_are_light() {
-    for line in ["send r hello", "sign-in ada 1", "bus-take g taker=1", "invite r ada"] {
+    for line in [
+        "send r hello",
+        "sign-in ada 1",
+        "bus-take g taker=1",
+        "invite r ada",
+        "@ada matrix-member 1 @ada:x join",
+    ] {
         assert!(envelope(line).command.cost() < 100, "{line}");
     }
 }
@@ -131,10 +137,9 @@ fn no_command_outgrows_its_cost_with_the_largest_values() {
             .filter(|it| has_name(it.0))
             .map(|it| it.1)
             .sum();
-        // A join that accepts an invitation's role writes the power levels. Other events must not get that allowance.
+        // A join has a higher cost than other events, so each kind needs its own example.
         let (joins, others): (Vec<_>, Vec<_>) = examples.iter().partition(|it| is_join(&it.chapter[it.at].1.command));
-        let joins = (!joins.is_empty()).then_some((joins, added + 4 * EVENT_BYTES_MAX));
-        for (examples, added) in [(others, added)].into_iter().chain(joins) {
+        for examples in [others].into_iter().chain((!joins.is_empty()).then_some(joins)) {
             let measured = examples.iter().find_map(|start| {
                 let (mut world, (meta, command)) = (start.world.clone(), &start.chapter[start.at]);
                 world.entry(*meta, &largest_values(&start.world));
@@ -148,6 +153,30 @@ fn no_command_outgrows_its_cost_with_the_largest_values() {
         }
     }
     assert!(offenders.is_empty(), "{}", offenders.join("\n"));
+}
+
+/// The cost of a join allows for a role, because it cannot know of one.
+#[test]
+fn only_a_join_with_a_role_needs_more_than_the_cost_of_another_event() {
+    let (mut world, meta) = (World::default(), EntryMeta::default());
+    let lines = [
+        "raise-version 7",
+        "create-user ada",
+        "create-user ben",
+        "create-user cyd",
+        "matrix-enable x",
+        r#"@ada matrix-create {"users":{"@ada:x":100}}"#,
+        "@ada matrix-member 1 @ben:x invite",
+        "@ada put-member matrix:1 cyd role=moderator",
+    ];
+    world.entry(meta, &lines.map(envelope));
+    let levels = largest_levels(&world, RoomId(1), "ada").unwrap();
+    world.apply(meta, &levels).response.unwrap();
+    let member = |user: &str, membership: &str| envelope(&format!("@{user} matrix-member 1 @{user}:x {membership}"));
+    let [plain, with_role] = ["ben", "cyd"].map(|user| work(&world, meta, &member(user, "join")).unwrap().bytes);
+    let [of_leave, of_join] = ["leave", "join"].map(|it| member("ben", it).command.cost() as usize * ROW_BYTES);
+    let ordered = [plain, of_leave, with_role, of_join];
+    assert!(ordered.is_sorted(), "{ordered:?}");
 }
 
 fn is_join(command: &Command) -> bool {

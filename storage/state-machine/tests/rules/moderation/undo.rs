@@ -62,6 +62,14 @@ pub(crate) fn undelete(world: &World, deleted: &str, name: Option<String>) -> Co
     Undelete { deletion, name }.into()
 }
 
+/// Returns the messages and reactions in the export of `b`. Each begins with the name of its room.
+fn exported(world: &World) -> Vec<String> {
+    let reads = format!("# Reads.\n{}\n---\n", EXPORTS.replace(';', "\n"));
+    let answers = scripts::run(&reads, world.clone());
+    let lines = answers.split_once("---\n").unwrap().1.lines();
+    lines.map(|line| line.split_once(' ').unwrap().1.to_owned()).collect()
+}
+
 /// Returns what root and each user read.
 fn answers(world: &World) -> String {
     answers_to(world, READS) + &answers_to(world, EXPORTS)
@@ -111,7 +119,18 @@ fn after_any_history_a_deletion_looks_final_and_can_be_undone_and_erased() {
         for deletion in ["delete-room x", "delete-user a"] {
             let [final_at_once, retained] = ["set-undo 0", "set-undo 1"].map(|setting| {
                 let mut world = world.clone();
-                world.entry(at(now_ms), &[setting, deletion].map(envelope));
+                run(&mut world, now_ms, setting);
+                let before = exported(&world);
+                let has_retained = count(&world, |key| matches!(key, Key::RetainedRoom(_))) > 0;
+                let is_deleted = run(&mut world, now_ms, deletion).response.is_ok();
+                let after = exported(&world);
+                if is_deleted && (setting, deletion) == ("set-undo 0", "delete-room x") {
+                    // A retained room may have had the same name, and stays in the export.
+                    let kept = |it: &&String| !it.starts_with("x ") || (has_retained && after.contains(it));
+                    assert_eq!(Vec::from_iter(&after), Vec::from_iter(before.iter().filter(kept)));
+                } else {
+                    assert_eq!(after, before, "{setting}, {deletion}");
+                }
                 answers_to(&world, READS)
             });
             assert_eq!(final_at_once, retained);
