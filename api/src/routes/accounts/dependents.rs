@@ -88,7 +88,7 @@ async fn list(call: &Call, user: Option<String>) -> Result<Response, Problem> {
     let params = call.params()?;
     let (after, limit) = page_params(&params, LIST)?;
     let intent = call.read_intent(&params)?;
-    let read = call.read(intent, ListDependents { user, after, limit }).await?;
+    let read = call.read(intent, question(user, after, limit)).await?;
     let mut list = wire::DependentList::default();
     list.next_cursor = next_cursor(LIST, read.answer.next);
     list.dependents = read.answer.items.into_iter().map(render).collect();
@@ -99,8 +99,7 @@ async fn list(call: &Call, user: Option<String>) -> Result<Response, Problem> {
 /// Returns whether the user has a dependent after this id.
 pub(super) async fn has_any(call: &Call, user: &str, mut after: Option<AccessId>) -> Result<bool, Problem> {
     loop {
-        let (user, limit) = (Some(user.to_owned()), 1);
-        let page = ask(call, ListDependents { user, after, limit }).await?;
+        let page = ask(call, question(Some(user.to_owned()), after, 1)).await?;
         after = page.next;
         if !page.items.is_empty() || after.is_none() {
             return Ok(!page.items.is_empty());
@@ -112,9 +111,11 @@ pub(super) async fn has_any(call: &Call, user: &str, mut after: Option<AccessId>
 pub(super) async fn take_over(call: &Call, admin: Option<&str>, owner: Option<&str>) -> Result<Position, Problem> {
     let mut after = Some(AccessKind::Password.start());
     loop {
-        let (admin, limit) = (admin.map(str::to_owned), USERS_MAX);
-        let user = admin.clone();
-        let page = ask(call, ListDependents { user, after, limit }).await?;
+        let admin = admin.map(str::to_owned);
+        let mut question = question(admin.clone(), after, USERS_MAX);
+        // What is taken over must also stay if `strict_grants` is turned on later.
+        question.with_all_given = true;
+        let page = ask(call, question).await?;
         let (rooms, given): (Vec<_>, Vec<_>) = page.items.into_iter().partition(|it| it.id.kind == AccessKind::Room);
         // This may be refused until the caller confirms their session, so it comes before the rooms change.
         let users = given.iter().map(|it| UserId(it.id.number)).collect();
@@ -127,6 +128,15 @@ pub(super) async fn take_over(call: &Call, admin: Option<&str>, owner: Option<&s
         if after.is_none() {
             return Ok(position);
         }
+    }
+}
+
+fn question(user: Option<String>, after: Option<AccessId>, limit: u32) -> ListDependents {
+    ListDependents {
+        user,
+        with_all_given: false,
+        after,
+        limit,
     }
 }
 

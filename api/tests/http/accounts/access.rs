@@ -325,17 +325,17 @@ async fn the_dependents_of_an_admin_are_what_the_removal_ends() {
 }
 
 #[tokio::test]
-async fn a_take_over_keeps_a_password_through_a_demotion() {
-    let Ada { node, .. } = &with_admins().await;
-    ok(node, "root", "PATCH policy", json!({"strict_grants": true})).await;
-    let lost_with = async |admin: &str| {
-        let dependents = list(node, "root", &format!("users/{admin}/dependents")).await;
-        column(&dependents, "kind")
-    };
-    assert_eq!(lost_with("ada").await, "password room");
-    ok(node, "ann", "POST users/ada/takeover", Value::Null).await;
-    assert_eq!(lost_with("ada").await, "room");
-    assert!(lost_with("ann").await.starts_with("password"));
+async fn a_take_over_moves_a_password_to_the_caller_under_either_policy() {
+    for is_strict in [true, false] {
+        let Ada { node, .. } = &with_admins().await;
+        ok(node, "root", "PATCH policy", json!({"strict_grants": is_strict})).await;
+        ok(node, "ann", "POST users/ada/takeover", Value::Null).await;
+        ok(node, "root", "PATCH policy", json!({"strict_grants": true})).await;
+        for (admin, lost) in [("ada", "room"), ("ann", "password")] {
+            let dependents = list(node, "root", &format!("users/{admin}/dependents")).await;
+            assert_eq!(dependents[0]["kind"], lost, "{admin}");
+        }
+    }
 }
 
 #[tokio::test]

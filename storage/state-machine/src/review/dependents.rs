@@ -36,6 +36,8 @@ const KINDS: [Kind; 12] = [
 pub struct ListDependents {
     /// The user who would be removed. `None` asks about `strict_grants`.
     pub user: Option<String>,
+    /// Whether to list the user's passwords, identities and roles also while `strict_grants` is off, and none is lost.
+    pub with_all_given: bool,
     pub after: Option<AccessId>,
     pub limit: u32,
 }
@@ -71,7 +73,7 @@ impl TypedQuery for ListDependents {
                     || (read.row(at::User { user: user.id })?).is_some_and(|row| row.standing.0.demoted > Revision(0)),
             ),
         };
-        let now_ms = system.elapsed_ms;
+        let (lists_given, now_ms) = (is_strict || user.is_none() || self.with_all_given, system.elapsed_ms);
         let search = Search { read, loss, now_ms };
         Ok(page(&KINDS, (self.after, self.limit), |kind, after| {
             let first = after.map_or(0, |id| id.number.saturating_add(1));
@@ -86,9 +88,7 @@ impl TypedQuery for ListDependents {
                 (Kind::IncomingHook, _) => search.incoming_hooks(after),
                 (Kind::InviteLink, _) => search.invite_links(after),
                 (Kind::Scheduled, _) => search.scheduled(first, system.epoch),
-                (Kind::Password | Kind::Identity | Kind::Role, _) if is_strict || user.is_none() => {
-                    search.given(kind, first)
-                }
+                (Kind::Password | Kind::Identity | Kind::Role, _) if lists_given => search.given(kind, first),
                 _ => Ok(Found::default()),
             }
         })?)
