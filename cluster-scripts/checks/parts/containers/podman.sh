@@ -8,8 +8,8 @@ CGROUP_PARENT=libpod_parent
 host_init=''
 had_parent=false
 if [[ -e /sys/fs/cgroup/$CGROUP_PARENT || -e /sys/fs/cgroup/pids/$CGROUP_PARENT ]]; then had_parent=true; fi
-had_mount_point=false
-if [[ -e /var/lib/containers ]]; then had_mount_point=true; fi
+# The mount points that this check has made.
+made_folders=()
 
 not_run() {
     echo "NOT RUN: $1" >&2
@@ -37,7 +37,11 @@ build_image() {
 }
 
 configure_podman() {
-    mkdir -p -- "$dir"/{bin,home,tmp,lib} /var/lib/containers
+    local folder
+    mkdir -p -- "$dir"/{bin,home,tmp,lib,cache}
+    for folder in /var/{lib,cache}/containers; do
+        if [[ ! -e $folder ]]; then mkdir -- "$folder" && made_folders+=("$folder"); fi
+    done
     cat >"$dir/containers.conf" <<-END
 		[engine]
 		runtime = "runc"
@@ -75,6 +79,7 @@ start_podman() {
     # shellcheck disable=SC2016 # the inner shell expands it
     unshare --pid --mount --net --fork --kill-child --mount-proc sh -ec '
         mount --bind "$0/lib" /var/lib/containers
+        mount --bind "$0/cache" /var/cache/containers
         cat /etc/resolv.conf >"$0/resolv.conf"
         mount -t tmpfs tmpfs /run
         # It may have been a link into /run.
@@ -97,7 +102,7 @@ stop_podman() {
         kill -KILL "$host_init" 2>/dev/null || true
         wait
     fi
-    $had_mount_point || rmdir /var/lib/containers 2>/dev/null || true
+    rmdir -- "${made_folders[@]}" 2>/dev/null || true
     [[ -n $host_init ]] || return 0
     for group in /sys/fs/cgroup/{,*/}"$CGROUP_PARENT"; do
         for container in "$dir"/lib/storage/overlay-containers/*; do rmdir -- "$group/libpod-${container##*/}" || true; done
