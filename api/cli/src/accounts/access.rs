@@ -20,8 +20,8 @@ const EXAMPLES: &str = "Examples:
   quorate access end --room board invite_link-77
 
 For a user, --all keeps the session that you use, and the ways to sign in. Check those in the list,
-and end the ones that you do not know. For a room, the members stay. The last use may be an hour
-behind. Needs cluster version 7.";
+and end the ones that you do not know. It also keeps and names the checks and bridges that the user
+has put. For a room, the members stay. The last use may be an hour behind. Needs cluster version 7.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
@@ -35,7 +35,7 @@ pub enum Access {
         /// Ids of the entries, as shown by `access list`
         #[arg(required_unless_present = "all")]
         ids: Vec<String>,
-        /// End all entries, except your session and the ways to sign in
+        /// End all entries, except your session, the ways to sign in, checks and bridges
         #[arg(long, conflicts_with = "ids")]
         all: bool,
     },
@@ -65,7 +65,7 @@ impl Access {
                 if list.readers_of_all_rooms > 0 {
                     let count = list.readers_of_all_rooms;
                     output.note(&format!(
-                        "hooks and consumers of admins and services that read all rooms: {count}"
+                        "hooks, consumers and checks of admins and services that read all rooms: {count}"
                     ));
                 }
                 Ok(())
@@ -73,12 +73,14 @@ impl Access {
             Self::List(Subject { user, .. }) => {
                 let (user, mut list) = (name_of(&client, user).await?, wire::AccessList::default());
                 list.access = of_user(&client, &user).await?;
-                output.table(&list, &COLUMNS, || list.access.iter().map(row).collect())
+                output.table(&list, &COLUMNS, || list.access.iter().map(row).collect())?;
+                note_staying(&list.access, output);
+                Ok(())
             }
             Self::End { subject, ids, all } => {
                 let ended = match subject.room {
                     Some(room) => end_of_room(&client, &room, ids, all, output).await?,
-                    None => end_of_user(&client, &name_of(&client, subject.user).await?, ids, all).await?,
+                    None => end_of_user(&client, &name_of(&client, subject.user).await?, ids, all, output).await?,
                 };
                 output.value(&json!({ "ended": ended }), || format!("entries ended: {ended}"))
             }
@@ -122,9 +124,19 @@ async fn of_room(client: &Client, room: &str) -> Result<wire::RoomAccessList, Fa
     Ok(list)
 }
 
-async fn end_of_user(client: &Client, user: &str, ids: Vec<String>, all: bool) -> Result<u64, Failure> {
+async fn end_of_user(
+    client: &Client,
+    user: &str,
+    ids: Vec<String>,
+    all: bool,
+    output: &Output,
+) -> Result<u64, Failure> {
     if all {
-        return Ok(client.end_all_access(user).await?.ended);
+        // The list comes first, because the caller's own key may end with the user's access.
+        let entries = of_user(client, user).await?;
+        let ended = client.end_all_access(user).await?.ended;
+        note_staying(&entries, output);
+        return Ok(ended);
     }
     for id in &ids {
         client.end_access(user, id).await?;
@@ -156,9 +168,38 @@ fn note_kept(entries: &[wire::Access], output: &Output) {
         let why = match (entry.kind.as_str(), &entry.by) {
             ("join_rule", _) => "the room is public",
             ("consumer", Some(_)) => "remove its bot from the room instead",
+            ("check", _) => "an admin can delete it with `quorate check delete NAME`",
             _ => "ask an admin",
         };
         output.note(&format!("you cannot end {}: {why}", entry.id));
+    }
+}
+
+/// Returns how to replace or delete an entry that belongs to the cluster, and so outlives its maker.
+pub(super) fn advice_if_staying(entry: &wire::Access) -> Option<&'static str> {
+    match entry.kind.as_str() {
+        "check" => Some("replace it with `quorate check put`, or delete it with `quorate check delete`"),
+        "bridge" => Some(
+            "give it new tokens with `quorate matrix service add`, or delete it with `quorate matrix service remove`",
+        ),
+        _ => None,
+    }
+}
+
+/// Names the checks and bridges in a user's list.
+pub(super) fn note_staying(entries: &[wire::Access], output: &Output) {
+    for entry in entries {
+        if let (Some(advice), Some(name)) = (advice_if_staying(entry), &entry.name) {
+            let state = if entry.state == "active" {
+                "still works"
+            } else {
+                "is paused"
+            };
+            output.note(&format!(
+                "the {} {name} belongs to the cluster, and {state}: {advice}",
+                entry.kind
+            ));
+        }
     }
 }
 

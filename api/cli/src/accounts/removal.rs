@@ -13,6 +13,7 @@ The command ends the person's sessions, apps, keys, devices, hooks, links and sc
 deletes the account. It then checks that nothing is left. If others would lose something with the
 person, it only lists that, and you choose --take-over or --no-take-over. Sessions, keys and incoming
 hooks that the person gave to others end in both cases, because the person has seen their secrets.
+Checks and bridges that the person has put go on working, and the command names them.
 Also block the person at your company's login, or their next sign-in makes a new account.
 Needs cluster version 7.
 
@@ -64,11 +65,15 @@ impl Remove {
             removal.left.iter().map(access::row).collect()
         })?;
         let id = removal.user_id;
+        let staying = removal.left.iter().filter_map(access::advice_if_staying).count();
         let text = match removal.deleted {
-            true => "the account is deleted; these entries are still stored, and do nothing".to_owned(),
+            true if staying == 0 => "the account is deleted; these entries are still stored, and do nothing".to_owned(),
+            true if staying == removal.left.len() => "the account is deleted, but these entries stay".to_owned(),
+            true => "the account is deleted; its checks and bridges stay, and the other entries do nothing".to_owned(),
             false => format!("the account is locked, and its deletion goes on: see GET /v1/removals/{id}"),
         };
         output.note(&text);
+        access::note_staying(&removal.left, output);
         Ok(())
     }
 }
@@ -78,6 +83,8 @@ fn preview(own: &[wire::Access], dependents: &[wire::Dependent], output: &Output
     let of_own = |it: &wire::Access| {
         let outcome = if it.is_sign_in {
             "ends; an undelete brings it back"
+        } else if access::advice_if_staying(it).is_some() {
+            "stays"
         } else {
             "ends"
         };
@@ -93,5 +100,7 @@ fn preview(own: &[wire::Access], dependents: &[wire::Dependent], output: &Output
     let columns = ["kind", "other user", "room", "name", "at the removal"];
     output.table(&json!({ "access": own, "dependents": dependents }), &columns, || {
         own.iter().map(of_own).chain(dependents.iter().map(of_other)).collect()
-    })
+    })?;
+    access::note_staying(own, output);
+    Ok(())
 }

@@ -3868,7 +3868,7 @@ export interface paths {
         post?: never;
         /**
          * End all that acts in a user's name
-         * @description Keeps the session of the request, and the entries with `is_sign_in`. You may have to prove your identity first, with `POST /v1/me/confirmation`. It is safe to repeat.
+         * @description Keeps the session of the request, the entries with `is_sign_in`, and checks and bridges. You may have to prove your identity first, with `POST /v1/me/confirmation`. It is safe to repeat.
          */
         delete: operations["endAllAccess"];
         options?: never;
@@ -4215,8 +4215,8 @@ export interface components {
             /**
              * @description For a user: `session`, `app`, `key`, `matrix_device`, `device`, `pusher`, `hook`, `consumer`, `incoming_hook`,
              *     `invite_link`, `scheduled_message`, `digest`, `password_link`, `password`, `passkey`, `authenticator`, `identity`,
-             *     `email`, `login_room` or `invitation`. For a room: `hook`, `consumer`, `incoming_hook`, `invite_link`,
-             *     `invitation`, `default_room`, `login` or `join_rule`. Later releases may add kinds.
+             *     `email`, `login_room`, `invitation`, `check` or `bridge`. For a room: `hook`, `consumer`, `incoming_hook`,
+             *     `invite_link`, `invitation`, `default_room`, `login`, `join_rule` or `check`. Later releases may add kinds.
              */
             kind: string;
             name?: string;
@@ -6858,7 +6858,7 @@ export interface components {
         Removal: {
             /** @description Whether the account is gone. */
             deleted: boolean;
-            /** @description The first 100 entries that are still stored in the user's name. */
+            /** @description The first 100 entries that are still stored in the user's name. Checks and bridges among them go on working. */
             left: components["schemas"]["Access"][];
             user_id: number;
         };
@@ -7028,7 +7028,7 @@ export interface components {
             access: components["schemas"]["Access"][];
             /** @description Absent on the last page. */
             next_cursor?: string;
-            /** @description The number of hooks and consumer groups that admins and services have made for all rooms. */
+            /** @description The number of hooks, consumer groups and checks that admins and services have made for all rooms. */
             readers_of_all_rooms: number;
         };
         RoomDeleted: {

@@ -49,8 +49,8 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::END_ALL_ACCESS, "End all that acts in a user's name")
                 .description(
-                    "Keeps the session of the request, and the entries with `is_sign_in`. You may have to prove your \
-                     identity first, with `POST /v1/me/confirmation`. It is safe to repeat.",
+                    "Keeps the session of the request, the entries with `is_sign_in`, and checks and bridges. You may \
+                     have to prove your identity first, with `POST /v1/me/confirmation`. It is safe to repeat.",
                 )
                 .unconditional()
                 .errors(&[Code::Conflict]),
@@ -114,7 +114,7 @@ pub(super) async fn end_everything(call: &Call, user: &str) -> Result<(u64, Posi
     loop {
         let (user, limit) = (Whose::Name(user.to_owned()), ENDED_MAX);
         let page = ask(call, ListAccess { user, after, limit }).await?.page;
-        let is_ended = |entry: &&Access| !entry.is_current && !entry.id.kind.is_sign_in();
+        let is_ended = |entry: &&Access| entry.can_end() && !entry.is_current && !entry.id.kind.is_sign_in();
         let ids: Vec<AccessId> = page.items.iter().filter(is_ended).map(|entry| entry.id).collect();
         if !ids.is_empty() {
             ended += ids.len() as u64;

@@ -384,3 +384,49 @@ async fn a_removal_withdraws_the_invitations_for_good() {
     left.retain(|entry| entry["kind"] == "invitation");
     assert_eq!(column(&left, "name"), "ann");
 }
+
+#[tokio::test]
+async fn checks_and_bridges_outlive_their_maker_and_are_listed() {
+    let Ada { node, .. } = &with_admins().await;
+    let check = json!({"url": HOOK, "on_failure": "allow"});
+    let of_den = json!({"url": HOOK, "on_failure": "allow", "room": "den"});
+    let bridge = json!({"as_token": "a".repeat(16), "hs_token": "h".repeat(16), "sender_localpart": "irc"});
+    ok(node, "root", "POST matrix", json!({"server_name": "example.com"})).await;
+    ok(node, "ada", "PUT checks/all", check.clone()).await;
+    ok(node, "ada", "PUT checks/words", of_den.clone()).await;
+    ok(node, "ada", "PUT matrix/services/irc", bridge.clone()).await;
+    ok(node, "ann", "PUT checks/all", check).await;
+
+    let den = ok(node, "root", "GET rooms/den/access", Value::Null).await;
+    let id = den["access"][0]["id"].as_str().unwrap();
+    let words = json!({
+        "id": id, "kind": "check", "name": "words", "room": "den", "by": "ada", "source": {"kind": "cluster"},
+        "state": "active", "current": false, "can_end": false, "is_sign_in": false,
+    });
+    assert_eq!(den, json!({"access": [words], "readers_of_all_rooms": 1}));
+    for list in ["rooms/den", "users/ada"] {
+        let reply = node.send_empty("DELETE", &format!("/v1/{list}/access/{id}"), &[]).await;
+        reply.problem(404, "not_found");
+    }
+    let ended = ok(node, "root", "DELETE users/ann/access", Value::Null).await;
+    assert_eq!(ended, json!({"ended": 0}));
+    assert_eq!(column(&list(node, "root", "users/ann/access").await, "name"), "all");
+
+    let removal = ok(node, "root", "POST users/ada/removal", json!({"take_over": false})).await;
+    let left = removal["left"].as_array().unwrap();
+    assert_eq!(removal["deleted"], true);
+    assert_eq!(column(left, "kind"), "check bridge");
+    assert_eq!(column(left, "name"), "words irc");
+    assert_eq!(column(left, "state"), "active active");
+
+    ok(node, "ann", "PUT checks/words", of_den).await;
+    ok(node, "ann", "PUT matrix/services/irc", bridge).await;
+    let again = ok(
+        node,
+        "root",
+        &format!("GET removals/{}", removal["user_id"]),
+        Value::Null,
+    )
+    .await;
+    assert_eq!(again["left"], json!([]));
+}

@@ -10,7 +10,7 @@ import { t } from "../texts.js";
 import { accessTexts } from "./texts.js";
 
 const SHOWN_STEP = 50;
-/** The kinds that are not used themselves, so that "no use recorded" would mislead. */
+/** The kinds whose use is never recorded, so that "no use recorded" would mislead. */
 const WITHOUT_USE = [
   "scheduled_message",
   "password_link",
@@ -20,6 +20,8 @@ const WITHOUT_USE = [
   "default_room",
   "login",
   "join_rule",
+  "check",
+  "bridge",
 ];
 
 export async function readAll<T>(entries: AsyncIterable<T>): Promise<T[]> {

@@ -38,7 +38,7 @@ export function RoomAccess({ room }: { room: Room }): VNode {
         {texts.allowAgain}
       </button>
     ) : (
-      (kind === "consumer" || kind === "hook") && (
+      (kind === "consumer" || kind === "hook" || kind === "check") && (
         <small>{kind === "consumer" && by !== undefined ? texts.removeBot : texts.onlyAdmins}</small>
       )
     );

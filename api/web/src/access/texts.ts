@@ -31,6 +31,8 @@ const en = {
     join_rule: "Way in without an invitation",
     role: "Role",
     room: "Room without another owner",
+    check: "Content check",
+    bridge: "Matrix bridge",
   } as Names,
   joinRules: {
     public: "everybody can read",
@@ -62,6 +64,12 @@ const en = {
   endAll: "End all",
   endAllQuestion: "End all of these? This browser and your ways to sign in stay.",
   allEnded: "All have ended.",
+  stayingTitle: "Checks and bridges that stay",
+  stayingExplained:
+    "These belong to the server, so they still work when the account or its access has ended. An admin can replace or delete them on the command line.",
+  replaceWith: "Replace:",
+  deleteWith: "Delete:",
+  endedExceptStaying: "All have ended, except the checks and bridges.",
   signInTitle: "Ways to sign in, and what they give",
   passwordStays:
     "It cannot be ended here, because that could lock you out. Change it in Settings, under “Sign-in and security”.",
@@ -82,7 +90,7 @@ const en = {
   removeBot: "To end it, remove the bot from the room.",
   onlyAdmins: "Only an admin can end it.",
   readersOfAll: (count: number) =>
-    `Hooks and consumer groups that read all rooms: ${count}. Only an admin can end them.`,
+    `Hooks, consumer groups and checks that read all rooms: ${count}. Only an admin can end them.`,
 };
 
 const zh: typeof en = {
@@ -113,6 +121,8 @@ const zh: typeof en = {
     join_rule: "无需邀请的进入方式",
     role: "角色",
     room: "没有其他群主的聊天室",
+    check: "内容检查",
+    bridge: "Matrix 桥接服务",
   },
   joinRules: { public: "所有人可以阅读", open: "所有人可以加入", restricted: "其他聊天室的成员可以加入" },
   sources: {
@@ -140,6 +150,11 @@ const zh: typeof en = {
   endAll: "全部结束",
   endAllQuestion: "要全部结束吗？此浏览器和你的登录方式会保留。",
   allEnded: "已全部结束。",
+  stayingTitle: "会保留的内容检查和桥接服务",
+  stayingExplained: "以下各项属于服务器，因此账号或其访问权限结束后仍然有效。系统管理员可以在命令行中替换或删除它们。",
+  replaceWith: "替换：",
+  deleteWith: "删除：",
+  endedExceptStaying: "除内容检查和桥接服务外，已全部结束。",
   signInTitle: "登录方式及其带来的权限",
   passwordStays: "在此结束密码可能导致你无法登录，因此不提供此操作。请在设置的“登录与安全”中修改。",
   onlySessions: "服务器升级完成之前，这里只列出会话和密钥。",
@@ -158,7 +173,7 @@ const zh: typeof en = {
   allowAgain: "重新允许",
   removeBot: "如需结束，请将机器人移出聊天室。",
   onlyAdmins: "只有系统管理员可以结束它。",
-  readersOfAll: (count) => `读取所有聊天室的 Webhook 和消费者组：${count} 个。只有系统管理员可以结束它们。`,
+  readersOfAll: (count) => `读取所有聊天室的 Webhook、消费者组和内容检查：${count} 个。只有系统管理员可以结束它们。`,
 };
 
 export const accessTexts = (): typeof en => ({ en, zh })[language.value];

@@ -7,6 +7,7 @@ import { confirmed } from "../account/confirmation.js";
 import { chat, showNotice, ui } from "../chat.js";
 import { endSessionOrKey, needsUpgrade, sessionsAndKeys } from "./before-upgrade.js";
 import { AccessList, labelOf, readAll, roomTitleOf } from "./list.js";
+import { Staying, stays } from "./staying.js";
 import { accessTexts } from "./texts.js";
 
 async function load(user: string): Promise<{ entries: AccessEntry[]; isComplete: boolean }> {
@@ -26,7 +27,7 @@ export function OwnAccess(): VNode {
   const user = chat.me?.user ?? "";
   const loaded = useLoaded(() => load(user), [user]);
   const { entries = [], isComplete = false } = loaded.value ?? {};
-  const acting = entries.filter(({ is_sign_in }) => !is_sign_in);
+  const acting = entries.filter((entry) => !entry.is_sign_in && !stays(entry));
   const signIn = entries
     .filter(({ is_sign_in }) => is_sign_in)
     // Under the policy's `confirm_password`, nodes refuse to end one's own password. Only admins can read the policy.
@@ -51,7 +52,8 @@ export function OwnAccess(): VNode {
     );
   };
   const endAll = () => {
-    ask(texts.endAllQuestion, texts.endAll, () => access.endAll(user), texts.allEnded);
+    const notice = entries.some(stays) ? texts.endedExceptStaying : texts.allEnded;
+    ask(texts.endAllQuestion, texts.endAll, () => access.endAll(user), notice);
   };
   return (
     <div class="admin-column">
@@ -65,6 +67,7 @@ export function OwnAccess(): VNode {
       </div>
       <LoadStatus of={loaded}>{!isComplete && texts.onlySessions}</LoadStatus>
       <AccessList entries={acting} onEnd={end} />
+      <Staying among={entries} />
       {signIn.length > 0 && (
         <section>
           <h2>{texts.signInTitle}</h2>

@@ -6,6 +6,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { Dependents } from "../access/dependents.js";
 import { AccessList, readAll } from "../access/list.js";
+import { Staying, stays } from "../access/staying.js";
 import { confirmed } from "../account/confirmation.js";
 import { chat, close, errorText, open } from "../chat.js";
 import { TakeOverChoice } from "./take-over.js";
@@ -23,7 +24,7 @@ export function Remove({ person: { user }, onChange }: { person: User; onChange:
   const ending = dependents.filter(({ can_take_over }) => !can_take_over);
   const hasRooms = offered.some(({ kind }) => kind === "room");
   const signIns = entries.filter(({ is_sign_in }) => is_sign_in);
-  const others = entries.filter(({ is_sign_in }) => !is_sign_in);
+  const others = entries.filter((entry) => !entry.is_sign_in && !stays(entry));
 
   const submit = async (form: HTMLFormElement) => {
     // Without a choice, the nodes refuse if somebody has come to depend on the person since the list was read.
@@ -67,6 +68,7 @@ export function Remove({ person: { user }, onChange }: { person: User; onChange:
             <AccessList entries={signIns} />
           </details>
         )}
+        <Staying among={entries} />
         <Dependents title={t.othersLose} all={ending} />
         <Dependents title={t.othersWouldLose} all={offered} />
         {offered.length > 0 && <TakeOverChoice takesOver={takesOver} onChange={setTakesOver} />}
@@ -110,10 +112,12 @@ interface RemovedProperties {
 function Removed({ user, removal, passwords }: RemovedProperties): VNode {
   const again = useLoaded(() => access.removal(removal.user_id));
   const { left } = again.value ?? removal;
+  const ending = left.filter((entry) => !stays(entry));
   return (
     <Dialog title={t.personRemoved(user)}>
-      <p role="status">{left.length === 0 ? t.nothingLeft : t.stillLeft}</p>
-      {left.length > 0 && <AccessList entries={left} />}
+      <p role="status">{ending.length > 0 ? t.stillLeft : left.length > 0 ? t.onlyStayingLeft : t.nothingLeft}</p>
+      {ending.length > 0 && <AccessList entries={ending} />}
+      <Staying among={left} />
       <Dependents title={t.knownPasswords(user)} all={passwords} />
       {passwords.length > 0 && <p>{t.resetPasswords}</p>}
       <div class="qr-choices">

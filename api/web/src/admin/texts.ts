@@ -107,6 +107,7 @@ const en = {
   knownPasswords: (user: string) => `${user} may still know these passwords`,
   resetPasswords:
     "They still work. Under People, make a link for a new password for each person, and have them use it.",
+  onlyStayingLeft: "The account is deleted, but the following has not ended.",
   stillLeft: "These have not ended yet:",
 
   erase: "Erase",
@@ -306,6 +307,7 @@ const zh: typeof en = {
   nothingLeft: "已没有任何项目以此人的名义行事。",
   knownPasswords: (user) => `${user} 可能仍知道以下密码`,
   resetPasswords: "这些密码仍然有效。请在“用户”中为每个人生成设置新密码的链接，并请对方使用。",
+  onlyStayingLeft: "账号已删除，但以下各项并未结束。",
   stillLeft: "以下各项尚未结束：",
 
   erase: "抹除",

@@ -31,9 +31,11 @@ pub enum OnFailure {
 #[non_exhaustive]
 pub struct CheckRow {
     /// The id of the room in `settings`, so that the check ends with the room.
-    room: Option<RoomId>,
-    settings: PutCheck,
+    pub(crate) room: Option<RoomId>,
+    pub(crate) settings: PutCheck,
     rev: Revision,
+    /// Who last put it. The check belongs to the cluster, and outlives this user.
+    pub(crate) maker: Since<7, Option<UserId>>,
 }
 
 /// Creates a check, or replaces its settings and keeps its secret. Admins only.
@@ -122,6 +124,7 @@ impl Rules for PutCheck {
             room: room.map(|found| found.room),
             settings: self,
             rev: before.as_ref().map_or(context.rev, |row| row.rev),
+            maker: context.since(Some(context.caller.id)),
         };
         if before.as_ref() != Some(&row) {
             row.rev = context.rev;
@@ -234,7 +237,8 @@ pub(crate) fn named_rooms<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) 
     Ok(of_room(read, room)?.into_iter().filter_map(|row| row.room).collect())
 }
 
-fn of_room<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<CheckRow>, Fatal> {
+/// Returns the checks that see the messages of a room, including those for all rooms.
+pub(crate) fn of_room<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<CheckRow>, Fatal> {
     let mut checks = all(read)?;
     if checks.iter().any(|row| row.room.is_some_and(|only| only != room)) {
         let earlier = read
@@ -260,7 +264,7 @@ pub(crate) fn rename_room<V: View>(context: &mut Context<'_, V>, room: RoomId, n
     Ok(())
 }
 
-fn all<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Vec<CheckRow>, Fatal> {
+pub(crate) fn all<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Vec<CheckRow>, Fatal> {
     let group = KeyGroup::all::<at::Check>();
     read.map_group(&group, CHECKS_MAX, |_, row: CheckRow| Ok(row))
 }

@@ -149,6 +149,8 @@ pub struct AppService {
     /// copy of the cluster does not call it. Its token is refused, because it may have been revoked after the backup.
     pub epoch: Epoch,
     pub rev: Revision,
+    /// Who last put it. The service belongs to the cluster, and outlives this user.
+    pub(crate) maker: Since<7, Option<UserId>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
@@ -279,6 +281,7 @@ impl PutAppService {
                 registration,
                 epoch,
                 rev,
+                maker: context.since(Some(context.caller.id)),
             });
         } else {
             context.delete(at::ServiceProgress { id });

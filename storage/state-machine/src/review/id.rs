@@ -51,6 +51,8 @@ kinds! {
     JoinRule = "join_rule",
     Role = "role",
     Room = "room",
+    Check = "check",
+    Bridge = "bridge",
 }
 
 impl AccessKind {

@@ -3,6 +3,7 @@
 //! Nothing is stored for these lists. Each kind is read from its own rows, together with the [`Ending`] that ends it.
 //! So a list and the command that ends an entry cannot disagree about what exists.
 
+mod cluster;
 pub mod dependents;
 mod ending;
 mod id;

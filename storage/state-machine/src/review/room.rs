@@ -3,7 +3,7 @@
 //! Aliases are left out, because they only name the room. The join rule decides who gets in.
 
 use super::user::check_version;
-use super::{Access, AccessId, AccessKind as Kind, Ending, Found, Origin, own, page};
+use super::{Access, AccessId, AccessKind as Kind, Ending, Found, Origin, cluster, own, page};
 use crate::access::event_kinds::JOIN_RULES;
 use crate::access::roles::{RoomAccess, RoomFields};
 use crate::access::room_state::state_content;
@@ -13,6 +13,7 @@ use crate::accounts::last_use::{self, Used};
 use crate::accounts::refusal::AccountRefusal;
 use crate::bus::consumers::{self, QueueKind, QueueRow};
 use crate::bus::incoming;
+use crate::chat::checks;
 use crate::chat::invitations::{INVITATIONS_MAX, InvitationRow, Invite};
 use crate::chat::invite_links::listed;
 use crate::chat::rooms::{UpdateRoom, closing};
@@ -22,7 +23,7 @@ use crate::entity::{Join, RoomKind, UserRole};
 use crate::names;
 use crate::policy::invites;
 
-const KINDS: [Kind; 8] = [
+const KINDS: [Kind; 9] = [
     Kind::Hook,
     Kind::Consumer,
     Kind::IncomingHook,
@@ -31,6 +32,7 @@ const KINDS: [Kind; 8] = [
     Kind::DefaultRoom,
     Kind::Login,
     Kind::JoinRule,
+    Kind::Check,
 ];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,7 +47,7 @@ pub struct ListRoomAccess {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WaysIn {
     pub page: ListPage<Access, AccessId>,
-    /// The number of hooks and consumer groups that get the changes of all rooms.
+    /// The number of hooks, consumer groups and checks that get the messages of all rooms.
     pub readers_of_all_rooms: usize,
 }
 
@@ -64,7 +66,7 @@ impl TypedQuery for ListRoomAccess {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<WaysIn, Stop> {
         let room = OwnRoom::find(read, who, &self.room)?;
         check_version(read)?;
-        let mut readers_of_all_rooms = 0;
+        let mut readers_of_all_rooms = checks::of_all_rooms(read)?.len();
         for kind in [QueueKind::Hook, QueueKind::Group] {
             let reads_all = |row: &QueueRow| row.filter.room.is_none() && row.filter.bot.0.is_none();
             readers_of_all_rooms += consumers::all(read, kind)?.iter().filter(|it| reads_all(&it.1)).count();
@@ -228,6 +230,7 @@ impl<'a, V: View + ?Sized> OwnRoom<'a, V> {
             Kind::Invitation => self.invitations(),
             Kind::DefaultRoom => self.default_room(),
             Kind::JoinRule => self.join_rule(),
+            Kind::Check => cluster::checks_of_room(self.read, self.found.room),
             _ => Ok(Vec::new()),
         }
     }

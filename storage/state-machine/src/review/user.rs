@@ -14,7 +14,7 @@ use crate::{fields, names};
 /// The maximum number of entries that one command ends.
 pub const ENDED_MAX: u32 = 25;
 
-const KINDS: [Kind; 20] = [
+const KINDS: [Kind; 22] = [
     Kind::Session,
     Kind::App,
     Kind::Key,
@@ -35,6 +35,8 @@ const KINDS: [Kind; 20] = [
     Kind::Email,
     Kind::LoginRoom,
     Kind::Invitation,
+    Kind::Check,
+    Kind::Bridge,
 ];
 
 /// Returns the kind under which a user's list shows a delegation. So a new one cannot be left out by mistake.
@@ -143,6 +145,8 @@ impl<V: View + ?Sized> Holder<'_, V> {
             Kind::Password | Kind::Passkey | Kind::Authenticator | Kind::Identity | Kind::Email | Kind::LoginRoom => {
                 self.ways_to_sign_in(kind)?
             }
+            Kind::Check => self.checks()?,
+            Kind::Bridge => self.bridges()?,
             Kind::DefaultRoom | Kind::Login | Kind::JoinRule | Kind::Role | Kind::Room => Vec::new(),
         }))
     }
@@ -248,7 +252,7 @@ impl Rules for EndAccess {
             }
             confirmation::check_removal(context, user)?;
         }
-        if is_one && entries_of(&read, user, self.scope.ids())?.is_empty() {
+        if is_one && !entries_of(&read, user, self.scope.ids())?.iter().any(Access::can_end) {
             return Err(AccountRefusal::NoSuchAccess.into());
         }
         context.check_conditions(None)?;

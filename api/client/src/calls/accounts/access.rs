@@ -15,8 +15,8 @@ pub struct Access {
     pub id: String,
     /// For a user: `session`, `app`, `key`, `matrix_device`, `device`, `pusher`, `hook`, `consumer`, `incoming_hook`,
     /// `invite_link`, `scheduled_message`, `digest`, `password_link`, `password`, `passkey`, `authenticator`, `identity`,
-    /// `email`, `login_room` or `invitation`. For a room: `hook`, `consumer`, `incoming_hook`, `invite_link`,
-    /// `invitation`, `default_room`, `login` or `join_rule`. Later releases may add kinds.
+    /// `email`, `login_room`, `invitation`, `check` or `bridge`. For a room: `hook`, `consumer`, `incoming_hook`,
+    /// `invite_link`, `invitation`, `default_room`, `login`, `join_rule` or `check`. Later releases may add kinds.
     pub kind: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
@@ -68,7 +68,7 @@ pub struct AccessList {
 #[non_exhaustive]
 pub struct RoomAccessList {
     pub access: Vec<Access>,
-    /// The number of hooks and consumer groups that admins and services have made for all rooms.
+    /// The number of hooks, consumer groups and checks that admins and services have made for all rooms.
     pub readers_of_all_rooms: u64,
     /// Absent on the last page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -130,7 +130,7 @@ pub struct Removal {
     pub user_id: u64,
     /// Whether the account is gone.
     pub deleted: bool,
-    /// The first 100 entries that are still stored in the user's name.
+    /// The first 100 entries that are still stored in the user's name. Checks and bridges among them go on working.
     pub left: Vec<Access>,
 }
 
@@ -159,7 +159,7 @@ impl Client {
         self.call(END_ACCESS, [&user, &id])?.await
     }
 
-    /// Ends all that acts in a user's name, except the caller's session and the ways to sign in.
+    /// Ends all that acts in a user's name, except the caller's session, the ways to sign in, checks and bridges.
     pub async fn end_all_access(&self, user: &str) -> Result<EndedAccess, Error> {
         self.call(END_ALL_ACCESS, [&user])?.idempotent().await
     }
