@@ -59,7 +59,9 @@ pub(super) async fn hierarchy(call: &Call<'_>) -> Reply {
                 return Ok(Some(json!({ "rooms": rooms, "next_batch": count.to_string() })));
             }
             let (fields, mut children) = (state.describe(&room)?, Vec::new());
-            let is_inside = is_inside || is_in_or_invited(state, id)?;
+            // Anybody can add any space to their own. So a space further up counts only if the caller could join this one.
+            let may_join = (fields.get("join_rule")).is_some_and(|rule| rule == "public" || rule == "restricted");
+            let is_inside = (is_inside && may_join) || is_in_or_invited(state, id)?;
             if fields.get("room_type").is_some_and(|kind| kind == "m.space") {
                 for child in ordered(state.children_of(&room)?, only_suggested) {
                     let local = child
