@@ -6,16 +6,30 @@ use quorate_state_machine::accounts::sessions::apps::{App, LOCAL};
 use quorate_state_machine::limits::NAME_BYTES_MAX;
 use reqwest::Url;
 
+/// The schemes that open the web site at a URL's host, in any browser or in a certain one. Any other scheme opens the
+/// program that owns it, whatever host follows.
+const WEB_SCHEMES: [&str; 10] = [
+    "http",
+    "https",
+    "googlechrome",
+    "googlechromes",
+    "microsoft-edge-http",
+    "microsoft-edge-https",
+    "opera-http",
+    "opera-https",
+    "x-safari-http",
+    "x-safari-https",
+];
+
 /// `home` is the host at which the app says that it is at home. It tells the programs on the user's machine apart.
 pub fn at(url: &Url, home: Option<&str>, name: Option<String>) -> App {
-    let is_web = matches!(url.scheme(), "http" | "https");
-    let address = match url.host_str().map(|host| host.trim_matches('.')) {
+    let is_web = WEB_SCHEMES.contains(&url.scheme());
+    let address = match url.host_str().filter(|_| is_web).map(|host| host.trim_matches('.')) {
         Some("localhost" | "127.0.0.1" | "[::1]") => match home {
             Some(home) => format!("{}.{LOCAL}", home.trim_matches('.')),
             None => LOCAL.to_owned(),
         },
-        // A browser's own scheme opens the web site at the host.
-        Some(host) if host.contains('.') || (is_web && !host.is_empty()) => host.to_ascii_lowercase(),
+        Some(host) if !host.is_empty() => host.to_ascii_lowercase(),
         _ => url.scheme().rsplit('.').collect::<Vec<_>>().join("."),
     };
     // A parsed host or scheme is ASCII. The end is kept, because a block covers subdomains.
@@ -46,6 +60,8 @@ mod tests {
             ("example.app.beta:/back", "beta.app.example"),
             ("googlechromes://App.Example/", "app.example"),
             ("element://connect", "element"),
+            ("example.other://app.example/", "other.example"),
+            ("other://localhost/", "other"),
             ("http://[::1]:99/", "home.example.localhost"),
             (&long, &long[long.len() - 1 - NAME_BYTES_MAX..long.len() - 1]),
         ] {
