@@ -82,12 +82,6 @@ async fn put(call: Call) -> Result<Response, Problem> {
         let namespace = |it: wire::Namespace| Namespace::new(sigil, it.regex, it.exclusive);
         registration.namespaces.extend(listed.into_iter().map(namespace));
     }
-    if let Some(Namespace { regex, .. }) = registration.namespaces.iter().find(|it| it.may_take_people()) {
-        return Err(Problem::bad_request(format!(
-            "namespaces: {regex:?}: an exclusive pattern for users must begin with plain text, such as \"@irc_.*\", or a \
-             person could get an id that matches it. To let the service act as people, set `exclusive: false`"
-        )));
-    }
     let options = BridgeOptions {
         wants_ephemeral: body.receive_ephemeral == Some(true),
         protocols: body.protocols,
@@ -107,7 +101,10 @@ async fn write(call: Call, registration: Option<Registration>, options: BridgeOp
             .read(call.read_intent(&call.params()?)?, ListAppServices::default())
             .await
         {
-            Ok(_) => drop(Namespaces::compile(&registration.namespaces).map_err(Problem::bad_request)?),
+            Ok(read) => {
+                let stored = read.answer.iter().find(|(stored, _)| stored.id == command.id);
+                check_namespaces(registration, stored.map(|(stored, _)| &stored.registration))?;
+            }
             Err(problem) if problem.refusal_code() == Some(Code::Forbidden) => {}
             Err(problem) => return Err(problem),
         }
@@ -129,6 +126,20 @@ async fn write(call: Call, registration: Option<Registration>, options: BridgeOp
     call.write_no_content(intent, command).await
 }
 
+/// A pattern that an earlier release has stored stays valid, because a restore or a new token needs the same file again.
+fn check_namespaces(registration: &Registration, stored: Option<&Registration>) -> Result<(), Problem> {
+    let is_new = |it: &&Namespace| stored.is_none_or(|stored| !stored.namespaces.contains(it));
+    let mut added = registration.namespaces.iter().filter(is_new);
+    if let Some(Namespace { regex, .. }) = added.find(|it| it.may_take_people()) {
+        return Err(Problem::bad_request(format!(
+            "namespaces: {regex:?}: an exclusive pattern for users must begin with plain text, such as \"@irc_.*\", or a \
+             person could get an id that matches it. To let the service act as people, set `exclusive: false`"
+        )));
+    }
+    Namespaces::compile(&registration.namespaces).map_err(Problem::bad_request)?;
+    Ok(())
+}
+
 async fn list(call: Call) -> Result<Response, Problem> {
     let read = call
         .read(call.read_intent(&call.params()?)?, ListAppServices::default())
@@ -143,4 +154,25 @@ async fn list(call: Call) -> Result<Response, Problem> {
         list.services.push(service);
     }
     Ok(reply::json(StatusCode::OK, &list)?.with_position(read.position))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn with_pattern(regex: &str) -> Registration {
+        let mut registration = Registration::new(token::hash("as"), "hs".to_owned(), "bridge".to_owned());
+        registration
+            .namespaces
+            .push(Namespace::new('@', regex.to_owned(), true));
+        registration
+    }
+
+    #[test]
+    fn a_loose_pattern_is_accepted_only_if_the_bridge_has_it_already() {
+        let loose = with_pattern("@.*_irc:.*");
+        assert!(check_namespaces(&loose, Some(&loose)).is_ok());
+        assert!(check_namespaces(&loose, Some(&with_pattern("@irc_.*"))).is_err());
+        assert!(check_namespaces(&loose, None).is_err());
+    }
 }
