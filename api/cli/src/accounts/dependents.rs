@@ -88,10 +88,17 @@ pub(super) async fn all(client: &Client, user: Option<&str>) -> Result<Vec<wire:
 }
 
 /// Warns of what other users lose if this admin loses the role, or else if `strict_grants` is turned on. Returns whether
-/// a take-over would keep some of it.
+/// a take-over may keep some of it.
 pub(super) async fn warn(client: &Client, admin: Option<&str>, output: &Output) -> bool {
-    // The caller may be no admin, or the cluster may be too old for the list. The step itself reports other failures.
-    let mut lost = all(client, admin).await.unwrap_or_default();
+    let mut lost = match all(client, admin).await {
+        Ok(lost) => lost,
+        // The caller is no admin, the user is unknown, or the cluster is too old for the list.
+        Err(Error::Refused(_)) => return false,
+        Err(error) => {
+            output.warn("dependents", &format!("failed to list what others would lose: {error}"));
+            return true;
+        }
+    };
     lost.retain(|it| it.user.is_some());
     if !lost.is_empty() {
         output.warn("dependents", &describe(&mut lost, admin));

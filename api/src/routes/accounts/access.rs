@@ -7,7 +7,7 @@ use quorate_service::replica::Level;
 use quorate_state_machine::review::room::{AllowLogins, EndRoomAccess, ListRoomAccess};
 use quorate_state_machine::review::user::{ENDED_MAX, EndAccess, ListAccess, Scope, Whose};
 use quorate_state_machine::review::{Access, AccessId};
-use quorate_state_machine::{Code, Position, TypedQuery};
+use quorate_state_machine::{Caller, Code, Position, TypedQuery};
 
 use crate::http::cursor::{self, List};
 use crate::http::headers;
@@ -175,11 +175,12 @@ pub(super) fn step(call: &Call) -> Result<WriteIntent, Problem> {
 
 /// Reads as the caller between the writes of a request.
 pub(super) async fn ask<Q: TypedQuery>(call: &Call, question: Q) -> Result<Q::Answer, Problem> {
-    let intent = step(call)?;
-    let (caller, path) = (intent.caller()?, call.path_and_query());
-    let answer = call
-        .app
-        .query(path, &caller, question, Level::Linearizable, intent.deadline());
+    ask_as(call, step(call)?.caller()?, question).await
+}
+
+pub(super) async fn ask_as<Q: TypedQuery>(call: &Call, caller: Caller, question: Q) -> Result<Q::Answer, Problem> {
+    let (path, deadline) = (call.path_and_query(), step(call)?.deadline());
+    let answer = call.app.query(path, &caller, question, Level::Linearizable, deadline);
     answer.await?.map_err(Problem::refused)
 }
 

@@ -7,10 +7,11 @@ use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::error::Kind;
 use quorate_state_machine::review::AccessKind;
+use quorate_state_machine::review::dependents::CallerDependsOn;
 use quorate_state_machine::review::user::{ListAccess, UserAccess, Whose};
-use quorate_state_machine::{Code, DeleteUser, GetUser, Me, UserId, WhoAmI};
+use quorate_state_machine::{Caller, Code, DeleteUser, GetUser, Me, UserId, WhoAmI};
 
-use super::access::{ask, end_everything, render, step};
+use super::access::{ask, ask_as, end_everything, render, step};
 use super::dependents;
 use super::users::user_id;
 use crate::http::checks;
@@ -58,6 +59,12 @@ async fn remove(call: Call) -> Result<Response, Problem> {
     let (me, id) = (ask(&call, WhoAmI).await?, id_of(&call, &user).await?);
     match wanted.take_over {
         _ if me.id == id => return Err(conflict("you cannot remove yourself: ask another admin")),
+        _ if ask(&call, CallerDependsOn(id)).await? => {
+            return Err(conflict(
+                "your token comes from this user, and would end before the removal does: sign in yourself, or ask \
+                 another admin",
+            ));
+        }
         None if has_rooms || dependents::has_any(&call, &user, None).await? => {
             return Err(conflict(
                 "others would lose something with this user: list the dependents, and then set `take_over`",
@@ -74,7 +81,8 @@ async fn remove(call: Call) -> Result<Response, Problem> {
     let deadline = intent.deadline();
     let committed = call.write(intent, DeleteUser { user }).await?;
     let position = call.app.wait_for_deletion(name, committed.position, deadline).await;
-    let left = what_is_left(id, |question| ask(&call, question)).await?;
+    // The caller's own role may have ended with the user.
+    let left = what_is_left(id, |question| ask_as(&call, Caller::Root, question)).await?;
     Ok(reply::json(StatusCode::OK, &left)?.with_position(position))
 }
 

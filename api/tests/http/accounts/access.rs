@@ -430,3 +430,16 @@ async fn checks_and_bridges_outlive_their_maker_and_are_listed() {
     .await;
     assert_eq!(again["left"], json!([]));
 }
+
+#[tokio::test]
+async fn a_removal_does_not_begin_with_a_token_that_it_would_end() {
+    let ada = with_admins().await;
+    let (node, removal) = (&ada.node, json!({"take_over": false}).to_string());
+    let given = ok(node, "ada", "POST users/ann/keys", json!({"name": "leavers"})).await;
+    let bearer = format!("Bearer {}", given["token"].as_str().unwrap());
+    let headers = [("authorization", bearer.as_str())];
+    let refused = node.send("POST", "/v1/users/ada/removal", &headers, removal).await;
+    refused.problem(409, "conflict");
+    assert_eq!(ada.working().await, [true; 4]);
+    ok_with(node, &given, "POST users/cy/removal", json!({})).await;
+}

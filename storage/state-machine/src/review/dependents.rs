@@ -95,6 +95,30 @@ impl TypedQuery for ListDependents {
     }
 }
 
+/// Says whether the session or key of the request would end with this user.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CallerDependsOn(pub UserId);
+
+impl TypedQuery for CallerDependsOn {
+    type Answer = bool;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<bool, Stop> {
+        let session = who.session.map(|(token, _)| read.row(at::Session { token }));
+        let Some(row) = session.transpose()?.flatten() else {
+            return Ok(false);
+        };
+        Ok((row.delegation().given_by(row.grantor)).would_end(read, Loss::Removal(self.0))?)
+    }
+}
+
 /// Returns the last id of a search that has read as many rows as it may.
 fn reached<T>(rows: &[T], id: impl Fn(&T) -> AccessId) -> Option<AccessId> {
     rows.get(SEARCHED_ROWS_MAX - 1).map(id)
