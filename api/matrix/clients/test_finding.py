@@ -113,7 +113,7 @@ def test_the_hierarchy_and_summaries_show_only_rooms_that_the_caller_may_enter(a
     assert inner.id not in str(outside)
     ok(ada.request("PUT", f"{CLIENT}/directory/list/room/{inner.id}", {"visibility": "public"}))
     assert names(eve) == ["space", "inner"]
-    # A space of her own does not bring her into one that she would have to knock at.
+    # An own space does not lead into one that only takes knocks.
     own, knock = create(eve, "own", is_space=True), create(ada, "knock", "knock", is_space=True)
     ok(ada.matrix.set_state(knock, f"m.space.child/{behind.id}", via))
     ok(eve.matrix.set_state(own, f"m.space.child/{knock.id}", via))
