@@ -6027,10 +6027,13 @@ var AccessApi = class {
   async allowLogins(room, options = {}) {
     await this.#quorate.put("/v1/rooms/{room}/access/{entry}", { ...options, path: { room, entry: "login" } });
   }
-  /** Yields what others would lose if the user were removed. For admins. */
-  dependents(user, options = {}) {
+  /**
+   * Yields what others would lose if the user were removed. With the `step` `demotion`, it is what they would lose by a
+   * demotion, a plain deletion or an erasure. For admins.
+   */
+  dependents(user, { step = "removal", ...options } = {}) {
     return paginate(
-      (query) => this.#quorate.get("/v1/users/{user}/dependents", { ...options, path: { user }, query }),
+      (page) => this.#quorate.get("/v1/users/{user}/dependents", { ...options, path: { user }, query: { ...page, step } }),
       ({ dependents }) => dependents
     );
   }

@@ -40,7 +40,7 @@ pub struct TakeOver {
 
 impl TakeOver {
     pub(super) async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
-        let mut dependents = all(client, self.admin.as_deref()).await?;
+        let mut dependents = all(client, self.admin.as_deref(), "takeover").await?;
         dependents.retain(|it| it.user.is_some());
         if !self.dry_run {
             match &self.admin {
@@ -75,11 +75,11 @@ pub(super) fn row(it: &wire::Dependent, kept: &str, lost: &str) -> Vec<String> {
     vec![it.kind.clone(), user, room, name, outcome.to_owned()]
 }
 
-/// Returns what others would lose with the user, or else by `strict_grants`.
-pub(super) async fn all(client: &Client, user: Option<&str>) -> Result<Vec<wire::Dependent>, Error> {
+/// Returns what others would lose by this step with the user, or else by `strict_grants`.
+pub(super) async fn all(client: &Client, user: Option<&str>, step: &str) -> Result<Vec<wire::Dependent>, Error> {
     let page = async |limit, cursor: Option<String>| {
         let page = match user {
-            Some(user) => client.dependents(user, limit, cursor.as_deref()).await?,
+            Some(user) => client.dependents(user, step, limit, cursor.as_deref()).await?,
             None => client.policy_dependents(limit, cursor.as_deref()).await?,
         };
         Ok((page.dependents, page.next_cursor))
@@ -90,7 +90,7 @@ pub(super) async fn all(client: &Client, user: Option<&str>) -> Result<Vec<wire:
 /// Warns of what other users lose if this admin loses the role, or else if `strict_grants` is turned on. Returns whether
 /// a take-over may keep some of it.
 pub(super) async fn warn(client: &Client, admin: Option<&str>, output: &Output) -> bool {
-    let mut lost = match all(client, admin).await {
+    let mut lost = match all(client, admin, "demotion").await {
         Ok(lost) => lost,
         // The caller is no admin, the user is unknown, or the cluster is too old for the list.
         Err(Error::Refused(_)) => return false,

@@ -46,7 +46,7 @@ impl Remove {
         let (user, mut wanted) = (self.user, wire::NewRemoval::default());
         wanted.take_over = (self.take_over || self.no_take_over).then_some(self.take_over);
         wanted.owner = self.owner;
-        let dependents = dependents::all(client, Some(&user)).await?;
+        let dependents = dependents::all(client, Some(&user), "removal").await?;
         if self.dry_run {
             return preview(&access::of_user(client, &user).await?, &dependents, output);
         }

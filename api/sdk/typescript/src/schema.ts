@@ -4167,7 +4167,7 @@ export interface paths {
         put?: never;
         /**
          * Take over what an admin has set
-         * @description For admins and root. The passwords, identities and roles that this admin has set for others then depend on you. If your own role is among them, you may have to prove your identity first, with `POST /v1/me/confirmation`. It is safe to repeat.
+         * @description For admins and root. The passwords, identities and roles that this admin has set for others then depend on you. It is refused (409) if your own role goes back to this admin. You may have to prove your identity first, with `POST /v1/me/confirmation`. It is safe to repeat.
          */
         post: operations["takeOver"];
         delete?: never;
@@ -8154,6 +8154,8 @@ export interface components {
         "query-since": number;
         /** @description List the deliveries in this state. A hook keeps only the last 100 that were `delivered`. */
         "query-state": "pending" | "failed" | "delivered";
+        /** @description What you are about to do. `demotion` also stands for a plain deletion and an erasure. `takeover` is like `demotion`, but lists passwords, identities and roles under every policy. */
+        "query-step": "removal" | "demotion" | "takeover";
         /** @description The `sub` claim of the identity's JWTs. */
         "query-subject": string;
         /** @description The fencing token that you got when you acquired the lock. Give either this or `force=true`. */
@@ -15019,6 +15021,8 @@ export interface operations {
                 limit?: components["parameters"]["query-limit"];
                 /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
+                /** @description What you are about to do. `demotion` also stands for a plain deletion and an erasure. `takeover` is like `demotion`, but lists passwords, identities and roles under every policy. */
+                step?: components["parameters"]["query-step"];
             };
             header?: never;
             path: {

@@ -4,19 +4,27 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::accounts::grants::dismissal::handover::{TakeOver, USERS_MAX};
-use quorate_state_machine::review::dependents::ListDependents;
+use quorate_state_machine::review::dependents::{GetDependence, ListDependents, Step};
 use quorate_state_machine::review::{Access, AccessId, AccessKind};
 use quorate_state_machine::{Code, Position, PutMember, Role, UserId};
+use serde_json::json;
 
 use super::access::{ask, next_cursor, page_params, step};
+use super::removals::{conflict, id_of};
 use crate::http::cursor::List;
-use crate::http::operation::Operation;
+use crate::http::operation::{Operation, Parameter};
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::routes::{Table, with_next_link};
 
 const LIST: List = List('L');
+const STEP: Parameter = Parameter::optional(
+    "step",
+    || json!({"type": "string", "enum": ["removal", "demotion", "takeover"], "default": "removal"}),
+    "What you are about to do. `demotion` also stands for a plain deletion and an erasure. `takeover` is like \
+     `demotion`, but lists passwords, identities and roles under every policy.",
+);
 
 pub(super) fn routes(table: Table) -> Table {
     table
@@ -27,15 +35,16 @@ pub(super) fn routes(table: Table) -> Table {
                      may be short or empty, so go on while it has a `next_cursor`.",
                 )
                 .errors(&[Code::Conflict])
-                .list(),
+                .list()
+                .query(&[STEP]),
             list_of_user,
         )
         .add(
             Operation::new(wire::TAKE_OVER, "Take over what an admin has set")
                 .description(
                     "For admins and root. The passwords, identities and roles that this admin has set for others then \
-                     depend on you. If your own role is among them, you may have to prove your identity first, with \
-                     `POST /v1/me/confirmation`. It is safe to repeat.",
+                     depend on you. It is refused (409) if your own role goes back to this admin. You may have to prove \
+                     your identity first, with `POST /v1/me/confirmation`. It is safe to repeat.",
                 )
                 .unconditional()
                 .without_idempotency_key()
@@ -75,7 +84,14 @@ async fn list_of_policy(call: Call) -> Result<Response, Problem> {
 }
 
 async fn take_over_from_user(call: Call) -> Result<Response, Problem> {
-    let position = take_over(&call, Some(&call.name("user")?), None).await?;
+    let admin = call.name("user")?;
+    // Otherwise an admin could give a second account a role that outlasts their own dismissal.
+    if ask(&call, GetDependence(id_of(&call, &admin).await?)).await?.role {
+        return Err(conflict(
+            "your own role comes from this admin: ask root or another admin to take over, or remove the admin",
+        ));
+    }
+    let position = take_over(&call, Some(&admin), None).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_position(position))
 }
 
@@ -87,8 +103,28 @@ async fn take_over_from_former_admins(call: Call) -> Result<Response, Problem> {
 async fn list(call: &Call, user: Option<String>) -> Result<Response, Problem> {
     let params = call.params()?;
     let (after, limit) = page_params(&params, LIST)?;
+    let step = match params.get(STEP.name) {
+        None | Some("removal") => Step::Removal,
+        Some("demotion") => Step::Demotion,
+        Some("takeover") => Step::TakeOver,
+        Some(_) => {
+            return Err(Problem::bad_request(
+                "`step` must be `removal`, `demotion` or `takeover`",
+            ));
+        }
+    };
     let intent = call.read_intent(&params)?;
-    let read = call.read(intent, question(user, after, limit)).await?;
+    let read = call
+        .read(
+            intent,
+            ListDependents {
+                user,
+                step,
+                after,
+                limit,
+            },
+        )
+        .await?;
     let mut list = wire::DependentList::default();
     list.next_cursor = next_cursor(LIST, read.answer.next);
     list.dependents = read.answer.items.into_iter().map(render).collect();
@@ -99,7 +135,17 @@ async fn list(call: &Call, user: Option<String>) -> Result<Response, Problem> {
 /// Returns whether the user has a dependent after this id.
 pub(super) async fn has_any(call: &Call, user: &str, mut after: Option<AccessId>) -> Result<bool, Problem> {
     loop {
-        let page = ask(call, question(Some(user.to_owned()), after, 1)).await?;
+        let (user, step, limit) = (Some(user.to_owned()), Step::Removal, 1);
+        let page = ask(
+            call,
+            ListDependents {
+                user,
+                step,
+                after,
+                limit,
+            },
+        )
+        .await?;
         after = page.next;
         if !page.items.is_empty() || after.is_none() {
             return Ok(!page.items.is_empty());
@@ -112,9 +158,12 @@ pub(super) async fn take_over(call: &Call, admin: Option<&str>, owner: Option<&s
     let mut after = Some(AccessKind::Password.start());
     loop {
         let admin = admin.map(str::to_owned);
-        let mut question = question(admin.clone(), after, USERS_MAX);
-        // What is taken over must also stay if `strict_grants` is turned on later.
-        question.with_all_given = true;
+        let question = ListDependents {
+            user: admin.clone(),
+            step: Step::TakeOver,
+            after,
+            limit: USERS_MAX,
+        };
         let page = ask(call, question).await?;
         let (rooms, given): (Vec<_>, Vec<_>) = page.items.into_iter().partition(|it| it.id.kind == AccessKind::Room);
         // This may be refused until the caller confirms their session, so it comes before the rooms change.
@@ -128,15 +177,6 @@ pub(super) async fn take_over(call: &Call, admin: Option<&str>, owner: Option<&s
         if after.is_none() {
             return Ok(position);
         }
-    }
-}
-
-fn question(user: Option<String>, after: Option<AccessId>, limit: u32) -> ListDependents {
-    ListDependents {
-        user,
-        with_all_given: false,
-        after,
-        limit,
     }
 }
 

@@ -7,7 +7,7 @@ use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::error::Kind;
 use quorate_state_machine::review::AccessKind;
-use quorate_state_machine::review::dependents::CallerDependsOn;
+use quorate_state_machine::review::dependents::GetDependence;
 use quorate_state_machine::review::user::{ListAccess, UserAccess, Whose};
 use quorate_state_machine::{Caller, Code, DeleteUser, GetUser, Me, UserId, WhoAmI};
 
@@ -59,7 +59,7 @@ async fn remove(call: Call) -> Result<Response, Problem> {
     let (me, id) = (ask(&call, WhoAmI).await?, id_of(&call, &user).await?);
     match wanted.take_over {
         _ if me.id == id => return Err(conflict("you cannot remove yourself: ask another admin")),
-        _ if ask(&call, CallerDependsOn(id)).await? => {
+        _ if ask(&call, GetDependence(id)).await?.token => {
             return Err(conflict(
                 "your token comes from this user, and would end before the removal does: sign in yourself, or ask \
                  another admin",
@@ -94,11 +94,11 @@ async fn get(call: Call) -> Result<Response, Problem> {
     Ok(reply::json(StatusCode::OK, &what_is_left(id, read).await?)?.with_position(position))
 }
 
-fn conflict(detail: &str) -> Problem {
+pub(super) fn conflict(detail: &str) -> Problem {
     Problem::new(Kind::Refused(Code::Conflict), detail)
 }
 
-async fn id_of(call: &Call, user: &str) -> Result<UserId, Problem> {
+pub(super) async fn id_of(call: &Call, user: &str) -> Result<UserId, Problem> {
     Ok(ask(call, GetUser { user: user.to_owned() }).await?.id)
 }
 

@@ -314,6 +314,19 @@ async fn the_dependents_of_an_admin_are_what_the_removal_ends() {
     );
     assert_eq!(column(&dependents, "user"), "bob bob bob bob bob cy - -");
     assert_eq!(column(&dependents, "room"), "- - - - - - board alone");
+    for (step, kinds) in [
+        ("demotion", "session password_link room room"),
+        ("takeover", "session password_link password room room"),
+    ] {
+        let page = ok(
+            node,
+            "ann",
+            &format!("GET users/ada/dependents?step={step}"),
+            Value::Null,
+        )
+        .await;
+        assert_eq!(column(page["dependents"].as_array().unwrap(), "kind"), kinds);
+    }
 
     ok(node, "ann", "POST users/ada/removal", json!({"take_over": true})).await;
     for user in ["bob", "cy"] {
@@ -350,10 +363,14 @@ async fn the_policy_lists_what_strict_grants_would_end() {
     ok(node, "ada", "PATCH users/cy", json!({"role": "admin"})).await;
     let dan = json!({"user": "dan", "password": "correct horse"});
     ok(node, "cy", "POST users", dan).await;
+    ok_with(node, key, "POST users/bob/sessions", json!({})).await;
     assert_eq!(lost().await, ["", ""]);
+    let by_appointee = ask(node, "cy", "POST", "/v1/users/ada/takeover", Value::Null).await;
+    by_appointee.problem(409, "conflict");
 
     let revocation = format!("DELETE users/ada/keys/{}", key["key"]);
     ok(node, "ada", &revocation, Value::Null).await;
+    assert_eq!(lost().await, ["session hook", "bob ada"]);
     ok(node, "root", "PATCH users/ada", json!({"role": "user"})).await;
     assert_eq!(lost().await, ["hook password password role", "ada cy dan cy"]);
     ok(node, "ann", "POST policy/takeover", Value::Null).await;

@@ -28,7 +28,8 @@ async function readLosses(entries: AsyncIterable<Dependent>): Promise<Losses> {
 
 /** Leaves out the admin's rooms, which do not depend on the role. */
 export async function lostWithRole(admin: string): Promise<Losses> {
-  return (await readLosses(chat.quorate.access.dependents(admin)))?.filter(({ kind }) => kind !== "room") ?? null;
+  const all = await readLosses(chat.quorate.access.dependents(admin, { step: "demotion" }));
+  return all?.filter(({ kind }) => kind !== "room") ?? null;
 }
 
 export function lostWithStrictGrants(): Promise<Losses> {

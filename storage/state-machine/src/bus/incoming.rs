@@ -34,6 +34,15 @@ impl IncomingRow {
     pub(crate) fn is_shut_out<V: View + ?Sized>(&self, read: &Reader<'_, V>, room: RoomId) -> Result<bool, Fatal> {
         encryption::shuts_out(read, room, self.knows_encryption.0)
     }
+
+    /// Like [`Self::is_shut_out`], but false if a change of the policy would let the hook post again.
+    pub(crate) fn is_shut_out_for_good<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        room: RoomId,
+    ) -> Result<bool, Fatal> {
+        Ok(!self.knows_encryption.0 && self.is_shut_out(read, room)?)
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -64,7 +64,7 @@ impl SendEvent {
         // A join may accept an invitation's role. It then rewrites the power levels, which can be as large as an event.
         let is_join = self.kind == MEMBER && self.content.contains("\"join\"");
         3000 * usize::from(reaches_members)
-            + 40 * usize::from(is_join)
+            + 48 * usize::from(is_join)
             + text_rows
             + 8 * self.content.matches("\"@").count()
     }

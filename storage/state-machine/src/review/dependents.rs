@@ -32,12 +32,21 @@ const KINDS: [Kind; 12] = [
     Kind::Room,
 ];
 
+/// What an admin is about to do with the user.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Step {
+    Removal,
+    /// A demotion, a plain deletion or an erasure.
+    Demotion,
+    /// Like `Demotion`. It lists passwords, identities and roles also while `strict_grants` is off, and none is lost.
+    TakeOver,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListDependents {
     /// The user who would be removed. `None` asks about `strict_grants`.
     pub user: Option<String>,
-    /// Whether to list the user's passwords, identities and roles also while `strict_grants` is off, and none is lost.
-    pub with_all_given: bool,
+    pub step: Step,
     pub after: Option<AccessId>,
     pub limit: u32,
 }
@@ -66,6 +75,7 @@ impl TypedQuery for ListDependents {
         let is_strict = policy::current(read)?.strict_grants.0;
         let (loss, may_have_given) = match &user {
             None => (Loss::StrictGrants, !is_strict),
+            Some(user) if self.step != Step::Removal => (Loss::Demotion(user.id), user.role == UserRole::Admin),
             // The key of a former admin may have made things for others too.
             Some(user) => (
                 Loss::Removal(user.id),
@@ -73,16 +83,19 @@ impl TypedQuery for ListDependents {
                     || (read.row(at::User { user: user.id })?).is_some_and(|row| row.standing.0.demoted > Revision(0)),
             ),
         };
-        let (lists_given, now_ms) = (is_strict || user.is_none() || self.with_all_given, system.elapsed_ms);
+        let (lists_given, now_ms) = (
+            is_strict || user.is_none() || self.step == Step::TakeOver,
+            system.elapsed_ms,
+        );
         let search = Search { read, loss, now_ms };
         Ok(page(&KINDS, (self.after, self.limit), |kind, after| {
             let first = after.map_or(0, |id| id.number.saturating_add(1));
             match (kind, &user) {
                 (Kind::Room, Some(user)) => rooms(read, user, first),
                 _ if !may_have_given => Ok(Found::default()),
-                (Kind::Session, Some(user)) => sessions(read, user.id, first),
+                (Kind::Session, Some(user)) => opened_sessions(read, user.id, first),
                 (Kind::PasswordLink, Some(user)) => password_links(read, user.id, first),
-                (Kind::Key, _) => search.keys(after),
+                (Kind::Session | Kind::Key, _) => search.sessions(kind, after),
                 (Kind::Hook, _) => search.queues(kind, QueueKind::Hook),
                 (Kind::Consumer, _) => search.queues(kind, QueueKind::Group),
                 (Kind::IncomingHook, _) => search.incoming_hooks(after),
@@ -95,12 +108,20 @@ impl TypedQuery for ListDependents {
     }
 }
 
-/// Says whether the session or key of the request would end with this user.
+/// Says what the caller has from this user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct CallerDependsOn(pub UserId);
+pub struct GetDependence(pub UserId);
 
-impl TypedQuery for CallerDependsOn {
-    type Answer = bool;
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Dependence {
+    /// The session or key of the request would end with the user's removal.
+    pub token: bool,
+    /// The user has given the caller their role, directly or through other admins.
+    pub role: bool,
+}
+
+impl TypedQuery for GetDependence {
+    type Answer = Dependence;
 
     fn may_take_long(&self) -> bool {
         false
@@ -110,12 +131,14 @@ impl TypedQuery for CallerDependsOn {
         Ok(())
     }
 
-    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<bool, Stop> {
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Dependence, Stop> {
         let session = who.session.map(|(token, _)| read.row(at::Session { token }));
-        let Some(row) = session.transpose()?.flatten() else {
-            return Ok(false);
+        let token = match session.transpose()?.flatten() {
+            Some(row) => (row.delegation().given_by(row.grantor)).would_end(read, Loss::Removal(self.0))?,
+            None => false,
         };
-        Ok((row.delegation().given_by(row.grantor)).would_end(read, Loss::Removal(self.0))?)
+        let role = handover::chain_of(read, who.id)?[1..].contains(&self.0);
+        Ok(Dependence { token, role })
     }
 }
 
@@ -160,14 +183,15 @@ impl<V: View + ?Sized> Search<'_, V> {
         Ok(of_user(self.read, id, delegation.user())?.map(|entry| Access { name, room, ..entry }))
     }
 
-    fn keys(&self, after: Option<AccessId>) -> Result<Found, Fatal> {
+    /// Finds sessions or keys among those of all users.
+    fn sessions(&self, kind: Kind, after: Option<AccessId>) -> Result<Found, Fatal> {
         let [from, to] = [resume(after), (UserId(u64::MAX), Revision(0))];
         let [from, to] = [from, to].map(|(user, began)| at::UserSession { user, began });
         let (rows, mut entries) = (self.read.rows(from..to, false, SEARCHED_ROWS_MAX)?, Vec::new());
-        let id = |key: &at::UserSession| Kind::Key.id_of_two(key.user.0, key.began.0);
+        let id = |key: &at::UserSession| kind.id_of_two(key.user.0, key.began.0);
         for (key, listed) in &rows {
             let row = self.read.require(at::Session { token: listed.token })?;
-            if row.terms.0.is_key && row.expires_ms > self.now_ms {
+            if row.terms.0.is_key == (kind == Kind::Key) && row.expires_ms > self.now_ms {
                 let delegation = row.delegation().given_by(row.grantor);
                 entries.extend(self.entry(id(key), &delegation, (row.device, None))?);
             }
@@ -193,7 +217,7 @@ impl<V: View + ?Sized> Search<'_, V> {
         let rows = read.map_rows(keys, false, SEARCHED_ROWS_MAX, with_key)?;
         let (reached, mut entries) = (reached(&rows, |(key, _)| AccessId::of_incoming(*key)), Vec::new());
         for (key, row) in rows {
-            if !row.is_shut_out(read, key.room)? {
+            if !row.is_shut_out_for_good(read, key.room)? {
                 let delegation = row.delegation();
                 entries.extend(self.entry(
                     AccessId::of_incoming(key),
@@ -257,7 +281,7 @@ impl<V: View + ?Sized> Search<'_, V> {
 }
 
 /// Finds the sessions that the admin has opened for others.
-fn sessions<V: View + ?Sized>(read: &Reader<'_, V>, admin: UserId, first: u64) -> Result<Found, Fatal> {
+fn opened_sessions<V: View + ?Sized>(read: &Reader<'_, V>, admin: UserId, first: u64) -> Result<Found, Fatal> {
     let [from, to] = [first, u64::MAX]
         .map(Revision)
         .map(|began| at::GrantedSession { admin, began });

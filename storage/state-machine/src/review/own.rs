@@ -321,7 +321,10 @@ pub(super) fn of_incoming<V: View + ?Sized>(
 ) -> Result<Access, Fatal> {
     let entry = Access::new(AccessId::of_incoming(key), Ending::Incoming(key));
     let mut entry = entry.derived(read, &row.delegation(), listed)?;
-    let is_shut_out = row.is_shut_out(read, key.room)?;
+    let (is_shut_out, has_ended) = (
+        row.is_shut_out(read, key.room)?,
+        row.is_shut_out_for_good(read, key.room)?,
+    );
     if let Some(admin) = row.grantor.0 {
         entry.source = Origin::admin(read, admin)?;
     }
@@ -331,8 +334,8 @@ pub(super) fn of_incoming<V: View + ?Sized>(
         Some(name) => row.sender == UserId::ROOT || read.member(key.room, row.sender, &name)?.is_some(),
         None => false,
     };
-    let is_paused = !is_member || entry.room.is_none();
-    Ok(entry.paused_if(is_paused).ended_if(is_shut_out))
+    let is_paused = !is_member || entry.room.is_none() || is_shut_out;
+    Ok(entry.paused_if(is_paused).ended_if(has_ended))
 }
 
 pub(super) fn of_link<V: View + ?Sized>(

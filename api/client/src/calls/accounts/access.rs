@@ -178,9 +178,17 @@ impl Client {
         self.call(ALLOW_ROOM_ACCESS, [&room, &"login"])?.await
     }
 
-    /// Returns one page of what others would lose with a user. For admins. `limit` is 1 to 500.
-    pub async fn dependents(&self, user: &str, limit: u32, cursor: Option<&str>) -> Result<DependentList, Error> {
-        self.call(LIST_DEPENDENTS, [&user])?.page(limit, cursor).await
+    /// Returns one page of what others would lose with a user. For admins. `step` is `removal`, `demotion` or
+    /// `takeover`. `limit` is 1 to 500.
+    pub async fn dependents(
+        &self,
+        user: &str,
+        step: &str,
+        limit: u32,
+        cursor: Option<&str>,
+    ) -> Result<DependentList, Error> {
+        let call = self.call(LIST_DEPENDENTS, [&user])?.query("step", [step]);
+        call.page(limit, cursor).await
     }
 
     /// Takes over the passwords, identities and roles that this admin has set, so that they outlive that admin's role.

@@ -100,10 +100,22 @@ impl Standing {
 /// A step of an admin that takes access from people whom it does not name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Loss {
-    /// This user is removed.
+    /// This user is removed. That also ends what their keys have made.
     Removal(UserId),
+    /// This user is demoted or deleted.
+    Demotion(UserId),
     /// The policy's `strict_grants` is turned on.
     StrictGrants,
+}
+
+impl Loss {
+    /// Returns the user who loses the admin role.
+    pub(crate) fn admin(self) -> Option<UserId> {
+        match self {
+            Self::Removal(user) | Self::Demotion(user) => Some(user),
+            Self::StrictGrants => None,
+        }
+    }
 }
 
 /// A thing that acts for a user. Only [`Self::standing`] gives a caller with the role of a user who makes no request.
@@ -138,13 +150,14 @@ impl Delegation {
         self.user
     }
 
-    /// Returns whether the thing has not ended yet, and would end by this loss. A removed user's own things do not count.
+    /// Returns whether the thing has not ended yet, and would end by this loss. The admin's own things do not count.
     pub(crate) fn would_end<V: View + ?Sized>(&self, read: &Reader<'_, V>, loss: Loss) -> Result<bool, Fatal> {
-        let mut depends = self.grantor.map(Loss::Removal) == Some(loss);
+        let mut depends = self.grantor.is_some() && self.grantor == loss.admin();
         for &source in &self.grant.sources {
             depends |= match (loss, source) {
-                (Loss::Removal(user), Source::Admin(admin)) => admin == user && policy::current(read)?.strict_grants.0,
-                // A removal ends the user's keys together with what they have made.
+                (Loss::Removal(user) | Loss::Demotion(user), Source::Admin(admin)) => {
+                    admin == user && policy::current(read)?.strict_grants.0
+                }
                 (Loss::Removal(user), Source::Key(owner, key)) => {
                     owner == user && keys::session_row(read, owner, key)?.is_some()
                 }
@@ -155,7 +168,7 @@ impl Delegation {
                 _ => false,
             };
         }
-        Ok(depends && loss != Loss::Removal(self.user) && !self.standing(read, 0)?.has_ended())
+        Ok(depends && loss.admin() != Some(self.user) && !self.standing(read, 0)?.has_ended())
     }
 
     /// Returns whether the thing may act at `now_ms`, or at the stored time of the replicated clock if that is later.

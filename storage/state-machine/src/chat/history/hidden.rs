@@ -109,15 +109,17 @@ pub(crate) fn hide_since<V: View>(
     since: Revision,
 ) -> Result<(), Fatal> {
     let (read, room) = (context.read(), found.room);
-    let (mut row, tail) = (read.room(room)?, read.tail(room)?);
+    let (before, tail) = (&read.room(room)?, read.tail(room)?);
     let end = bound_at(&read, room, &tail, Point::after(since))?;
     let start = Bound::after_messages(Point::before(context.rev), &tail);
     let earlier = History::of_member(&read, user, room)?.until(end);
     earlier.with(start..Bound::END).store(context, user, room);
+    let mut row = before.clone();
     (row.hides_history, found.hides_history) = (Since(true), Since(true));
     context.put(at::Room { room }, &row);
     context.put(at::RoomName { name }, &found);
-    Ok(())
+    let after = &row;
+    context.announce(Change::RoomChanged { room, before, after })
 }
 
 /// Returns whether the room is a native group. It records each leave, because it may hide its history before the user

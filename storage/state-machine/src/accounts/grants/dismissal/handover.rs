@@ -98,7 +98,7 @@ fn is_admin<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<bool
 }
 
 /// Returns the user, the admin who gave them their role, and so on.
-fn chain_of<V: View + ?Sized>(read: &Reader<'_, V>, mut user: UserId) -> Result<Vec<UserId>, Fatal> {
+pub(crate) fn chain_of<V: View + ?Sized>(read: &Reader<'_, V>, mut user: UserId) -> Result<Vec<UserId>, Fatal> {
     let mut chain = vec![user];
     while chain.len() < CHAIN_MAX
         && let Some(admin) = admin_of(read, user, Given::Role)?.filter(|admin| !chain.contains(admin))
@@ -129,16 +129,16 @@ pub(crate) fn lost_with<V: View + ?Sized>(
 ) -> Result<Vec<(UserId, Vec<Given>)>, Fatal> {
     let loses_role = |admin| -> Result<bool, Fatal> {
         let chain = chain_of(read, admin)?;
-        match loss {
-            Loss::Removal(user) => Ok(chain.contains(&user)),
-            Loss::StrictGrants => (chain.into_iter()).try_fold(false, |lost, user| Ok(lost || !is_admin(read, user)?)),
+        match loss.admin() {
+            Some(user) => Ok(chain.contains(&user)),
+            None => (chain.into_iter()).try_fold(false, |lost, user| Ok(lost || !is_admin(read, user)?)),
         }
     };
     let [from, to] = [first, UserId(u64::MAX)].map(|user| at::Grants { user });
     let (mut known, mut found) = (BTreeMap::new(), Vec::new());
     for (at::Grants { user }, GrantsRow(grants)) in read.rows(from..to, false, limit)? {
         let mut lost = Vec::new();
-        for (given, by) in grants.into_iter().filter(|_| loss != Loss::Removal(user)) {
+        for (given, by) in grants.into_iter().filter(|_| loss.admin() != Some(user)) {
             let is_lost = match known.entry(by) {
                 Entry::Occupied(known) => *known.get(),
                 Entry::Vacant(new) => *new.insert(loses_role(by)?),

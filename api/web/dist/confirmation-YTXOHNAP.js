@@ -1,2 +1,0 @@
-/* Built from api/web/src. The licences of the libraries in it are in licences.txt. */
-import{a,b}from"./chunk-IXEQY3QA.js";import"./chunk-EGA3VDDD.js";import"./chunk-KLPC5QLF.js";import"./chunk-VQHIN2YU.js";import"./chunk-CMN6XLL4.js";import"./chunk-YMUNBQIG.js";import"./chunk-4RL2652Z.js";import"./chunk-TJABWSOG.js";import"./chunk-X77W4DF4.js";import"./chunk-2DLO3UL2.js";import"./chunk-RBEB6WYT.js";export{b as Confirm,a as confirmed};
