@@ -315,8 +315,8 @@ async fn the_dependents_of_an_admin_are_what_the_removal_ends() {
     assert_eq!(column(&dependents, "user"), "bob bob bob bob bob cy - -");
     assert_eq!(column(&dependents, "room"), "- - - - - - board alone");
     for (step, kinds) in [
-        ("demotion", "session password_link room room"),
-        ("takeover", "session password_link password room room"),
+        ("demotion", "session key password_link room room"),
+        ("takeover", "session key password_link password room room"),
     ] {
         let page = ok(
             node,
