@@ -22,6 +22,18 @@ pub struct PasswordTokenRow {
     expires_ms: u64,
     pub(crate) grantor: Grantor,
     doubt: Since<7, Doubt>,
+    /// The revision that stored the token.
+    made: Since<7, Revision>,
+}
+
+impl PasswordTokenRow {
+    /// The admin who has given the token out has seen it, so it ends with that admin's role or access.
+    fn stands<V: View + ?Sized>(&self, read: &Reader<'_, V>) -> Result<bool, Fatal> {
+        let Some(admin) = self.grantor.0 else {
+            return Ok(true);
+        };
+        Ok(grants::is_valid(read, self.grantor)? && grants::account::is_admin_since(read, admin, self.made.0)?)
+    }
 }
 
 /// Stores a password reset token for the user. Admins only.
@@ -60,6 +72,7 @@ impl Rules for AllowPassword {
             expires_ms: context.now_ms().saturating_add(self.ttl_ms),
             grantor: grants::grantor(context, user),
             doubt: Since(in_person::of_change(context, user)?),
+            made: context.since(context.rev),
         };
         context.put(at::PasswordToken { user }, &row);
         context.touch(Touched::User { user });
@@ -183,9 +196,7 @@ fn token_owner<V: View + ?Sized>(
         return Ok(None);
     };
     Ok(match read.row(at::PasswordToken { user })? {
-        Some(row) if row.token == token && row.expires_ms > now_ms && grants::is_valid(read, row.grantor)? => {
-            Some(user)
-        }
+        Some(row) if row.token == token && row.expires_ms > now_ms && row.stands(read)? => Some(user),
         _ => links::is_reset(read, user, token, now_ms)?.then_some(user),
     })
 }

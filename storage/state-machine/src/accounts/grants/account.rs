@@ -51,15 +51,15 @@ pub(crate) fn note_return<V: View>(context: &mut Context<'_, V>, user: UserId) -
     logins::enqueue(context, user)
 }
 
-/// Returns whether the user has been an admin all the time since a revision.
-pub(super) fn is_admin_since<V: View + ?Sized>(
+/// Returns whether the user has been an admin all the time since a revision, and nobody has ended all of their access.
+pub(crate) fn is_admin_since<V: View + ?Sized>(
     read: &Reader<'_, V>,
     user: UserId,
     rev: Revision,
 ) -> Result<bool, Fatal> {
     Ok(read.row(at::User { user })?.is_some_and(|row| {
         let state = row.standing.0;
-        row.role.0 == UserRole::Admin && state.demoted.max(state.returned) <= rev
+        row.role.0 == UserRole::Admin && state.demoted.max(state.returned).max(state.ended_before) <= rev
     }))
 }
 
