@@ -15,7 +15,7 @@ use crate::access::event_kinds::{
     ROOM_VERSION,
 };
 use crate::access::history::{Deletion, Membership};
-use crate::access::level_rows::Levels;
+use crate::access::level_rows::{CommonEvent, Levels};
 use crate::access::level_text;
 use crate::access::levels::{self, Power};
 use crate::access::room_state::{self, MatrixUserRow, Relation, state_content};
@@ -25,7 +25,9 @@ use crate::chat::messages::formatting::{dialect_of, html_in};
 use crate::chat::{pins, reactions};
 use crate::engine::apply::timers;
 use crate::engine::prelude::*;
-use crate::engine::version::{FORMATTING, LEVEL_ROWS, MATRIX_ROOMS, OWNERS, SMALL_STEPS, WRITE_GATE};
+use crate::engine::version::{
+    FORMATTING, LEVEL_ROWS, MATRIX_ROOMS, MATRIX_SUCCESSORS, OWNERS, SMALL_STEPS, WRITE_GATE,
+};
 use crate::entity::{Role, RoomKind, Senders};
 use crate::lists::keys::Expiring;
 use crate::matrix::timeline::referrers;
@@ -491,7 +493,19 @@ impl<V: View> Timeline<'_, '_, V> {
             false => role != Role::Member && listed.len() < LISTED_USERS_MAX,
         };
         if needs_entry {
-            listed.insert(id, levels::level_of(role).into());
+            let mut level = levels::level_of(role);
+            // The room's creator may have raised the levels, and an admin appoints an owner to manage the room.
+            if is_matrix
+                && role == Role::Owner
+                && self.context.version >= MATRIX_SUCCESSORS
+                && self.context.caller.is_admin()
+            {
+                let needed = current
+                    .of_common(CommonEvent::PowerLevels)
+                    .or(current.named("state_default"));
+                level = level.max(needed.unwrap_or(0));
+            }
+            listed.insert(id, level.into());
         }
         content["users"] = listed.into();
         self.put_state(POWER_LEVELS, "", &content).map(drop)
