@@ -6,6 +6,7 @@ use std::path::Path;
 
 use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::Output;
+use quorate_cli::terminal::status_line::StatusLine;
 use quorate_state_machine::later_deletions::{earlier_fork, is_possible, is_purged, is_strict};
 use quorate_state_machine::moderation::later_exclusions::LaterExclusions;
 use quorate_state_machine::{Revision, RoomId};
@@ -61,6 +62,8 @@ pub(super) async fn repeat(
     let repeated = async {
         let (mut repeated, restored) = (None::<Repeated>, Revision(built.revision));
         for repository in repositories_to_compare(source, built, relatives, output)? {
+            let mut status = StatusLine::new(output.format());
+            status.report("repeating the deletions that were made later; this can take as long as the restore");
             let warnings = (output, "later deletions are not repeated");
             let Some((later, until_ms)) = build_later(&repository, built, only, work_dir, warnings).await? else {
                 warn_unused(&repository, "it has no later state", output);
