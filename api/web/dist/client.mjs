@@ -6004,7 +6004,13 @@ var AccessApi = class {
   }
   /** Ends all entries except this session and those with `is_sign_in`. Returns their number. */
   async endAll(user, options = {}) {
-    return (await this.#quorate.delete("/v1/users/{user}/access", { ...options, path: { user } })).ended;
+    for (let ended = 0; ; ) {
+      const step = await this.#quorate.delete("/v1/users/{user}/access", { ...options, path: { user } });
+      ended += step.ended;
+      if (step.more !== true) {
+        return ended;
+      }
+    }
   }
   /** Returns all that leads into the room. For its owners and for admins. */
   async ofRoom(room, options = {}) {
@@ -6057,10 +6063,16 @@ var AccessApi = class {
   }
   /**
    * Ends all that acts in the user's name, and deletes the account. If there are `dependents()`, it rejects with
-   * `conflict` unless `take_over` is given. For admins. It is not repeated if its outcome is unknown.
+   * `conflict` unless `take_over` is given. For admins. It is not repeated if its outcome is unknown. A large removal
+   * takes several requests.
    */
-  remove(user, body = {}, options = {}) {
-    return this.#quorate.post("/v1/users/{user}/removal", { ...options, path: { user }, body });
+  async remove(user, body = {}, options = {}) {
+    let removal = await this.#quorate.post("/v1/users/{user}/removal", { ...options, path: { user }, body });
+    while (removal.more === true) {
+      const again = { ...body, user_id: removal.user_id };
+      removal = await this.#quorate.post("/v1/users/{user}/removal", { ...options, path: { user }, body: again });
+    }
+    return removal;
   }
   /** Returns what is `left` of a removed user. */
   removal(userId, options = {}) {

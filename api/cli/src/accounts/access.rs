@@ -10,6 +10,7 @@ use super::dependents::TakeOver;
 use crate::pagination;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
+use crate::terminal::status_line::StatusLine;
 
 const EXAMPLES: &str = "Examples:
   quorate access list                      # sessions, apps, keys, devices, hooks, links and more
@@ -134,7 +135,16 @@ async fn end_of_user(
     if all {
         // The list comes first, because the caller's own key may end with the user's access.
         let entries = of_user(client, user).await?;
-        let ended = client.end_all_access(user).await?.ended;
+        let (mut ended, mut status) = (0, StatusLine::new(output.format()));
+        loop {
+            let step = client.end_all_access(user).await?;
+            ended += step.ended;
+            if !step.more {
+                break;
+            }
+            status.report(&format!("all access has ended; entries deleted so far: {ended}"));
+        }
+        drop(status);
         note_staying(&entries, output);
         return Ok(ended);
     }

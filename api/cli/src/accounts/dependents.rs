@@ -62,7 +62,9 @@ impl TakeOver {
                 .iter()
                 .map(|it| row(it, kept, "must be made again"))
                 .collect()
-        })
+        })?;
+        note_counts(&dependents, output);
+        Ok(())
     }
 }
 
@@ -73,6 +75,15 @@ pub(super) fn row(it: &wire::Dependent, kept: &str, lost: &str) -> Vec<String> {
     let [user, room, name] = [&it.user, &it.room, &it.name].map(|field| field.clone().unwrap_or_default());
     let outcome = if it.can_take_over { kept } else { lost };
     vec![it.kind.clone(), user, room, name, outcome.to_owned()]
+}
+
+/// Sums a long list up by kind.
+pub(super) fn note_counts(dependents: &[wire::Dependent], output: &Output) {
+    if dependents.len() > NAMED_MAX {
+        let of_kind = |same: &[wire::Dependent]| format!("{} {}", same[0].kind, same.len());
+        let counts = dependents.chunk_by(|one, next| one.kind == next.kind).map(of_kind);
+        output.note(&format!("of others, by kind: {}", Vec::from_iter(counts).join(", ")));
+    }
 }
 
 /// Returns what others would lose by this step with the user, or else by `strict_grants`.
@@ -92,6 +103,13 @@ pub(super) async fn all(client: &Client, user: Option<&str>, step: &str) -> Resu
 pub(super) async fn warn(client: &Client, admin: Option<&str>, output: &Output) -> bool {
     let mut lost = match all(client, admin, "demotion").await {
         Ok(lost) => lost,
+        Err(error) if admin.is_none() && error.code() == Some("conflict") => {
+            output.warn(
+                "dependents",
+                &format!("cannot list what strict_grants would end: {error}"),
+            );
+            return false;
+        }
         // The caller is no admin, the user is unknown, or the cluster is too old for the list.
         Err(Error::Refused(_)) => return false,
         Err(error) => {

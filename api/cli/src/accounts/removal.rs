@@ -1,12 +1,15 @@
 //! `quorate user remove`: removes a person who has left.
 
+use std::time::Instant;
+
 use clap::Args;
-use quorate_client::{Client, wire};
+use quorate_client::{Client, Error, wire};
 use serde_json::json;
 
 use super::{access, dependents};
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
+use crate::terminal::status_line::StatusLine;
 
 const HELP: &str = "\
 The command ends the person's sessions, apps, keys, devices, hooks, links and scheduled messages, and
@@ -55,8 +58,9 @@ impl Remove {
             let text = "nothing was changed, because others depend on this user: pass --take-over or --no-take-over";
             return Err(Failure::Detected(409, "conflict", text.into()));
         }
-        let removal = client.remove_user(&user, &wanted).await?;
-        if removal.deleted && removal.left.is_empty() {
+        wanted.user_id = Some(client.user(&user).await?.id);
+        let removal = remove(client, &user, &wanted, output).await?;
+        if removal.left.is_empty() {
             return output.value(&removal, || {
                 format!("{user} is removed, and nothing is left in their name")
             });
@@ -64,17 +68,37 @@ impl Remove {
         output.table(&removal, &access::COLUMNS, || {
             removal.left.iter().map(access::row).collect()
         })?;
-        let id = removal.user_id;
-        let staying = removal.left.iter().filter_map(access::advice_if_staying).count();
-        let text = match removal.deleted {
-            true if staying == 0 => "the account is deleted; these entries are still stored, and do nothing".to_owned(),
-            true if staying == removal.left.len() => "the account is deleted, but these entries stay".to_owned(),
-            true => "the account is deleted; its checks and bridges stay, and the other entries do nothing".to_owned(),
-            false => format!("the account is locked, and its deletion goes on: see GET /v1/removals/{id}"),
+        let text = match removal.left.iter().filter_map(access::advice_if_staying).count() {
+            0 => "the account is deleted; these entries are still stored, and do nothing",
+            staying if staying == removal.left.len() => "the account is deleted, but these entries stay",
+            _ => "the account is deleted; its checks and bridges stay, and the other entries do nothing",
         };
-        output.note(&text);
+        output.note(text);
         access::note_staying(&removal.left, output);
         Ok(())
+    }
+}
+
+async fn remove(
+    client: &Client,
+    user: &str,
+    wanted: &wire::NewRemoval,
+    output: &Output,
+) -> Result<wire::Removal, Failure> {
+    let (mut status, began) = (StatusLine::new(output.format()), Instant::now());
+    loop {
+        let hint = || "if the removal has begun, repeat the command to finish it".to_owned();
+        let removal = client.remove_user(user, wanted).await.map_err(|error| match error {
+            Error::Refused(_) => Failure::from(error),
+            _ => Failure::from(error).with_hint(hint()),
+        })?;
+        if !removal.more {
+            return Ok(removal);
+        }
+        let seconds = began.elapsed().as_secs();
+        status.report(&format!(
+            "the sessions, keys and hooks of {user} have ended; still removing after {seconds} s"
+        ));
     }
 }
 
@@ -101,6 +125,7 @@ fn preview(own: &[wire::Access], dependents: &[wire::Dependent], output: &Output
     output.table(&json!({ "access": own, "dependents": dependents }), &columns, || {
         own.iter().map(of_own).chain(dependents.iter().map(of_other)).collect()
     })?;
+    dependents::note_counts(dependents, output);
     access::note_staying(own, output);
     Ok(())
 }

@@ -3868,7 +3868,7 @@ export interface paths {
         post?: never;
         /**
          * End all that acts in a user's name
-         * @description Keeps the session of the request, the entries with `is_sign_in`, and checks and bridges. You may have to prove your identity first, with `POST /v1/me/confirmation`. It is safe to repeat.
+         * @description Keeps the session of the request, the entries with `is_sign_in`, and checks and bridges. You may have to prove your identity first, with `POST /v1/me/confirmation`. Repeat it while the answer has `more`.
          */
         delete: operations["endAllAccess"];
         options?: never;
@@ -4103,7 +4103,7 @@ export interface paths {
         put?: never;
         /**
          * Remove a person who has left
-         * @description For admins and root. Ends all that acts in the user's name, and deletes the account. The messages stay. If the user has dependents, the request is refused (409) unless it has `take_over`.
+         * @description For admins and root. Ends all that acts in the user's name, and deletes the account. The messages stay. If the user has dependents, the request is refused (409) unless it has `take_over`. Repeat it with `user_id` while the answer has `more`.
          */
         post: operations["removeUser"];
         delete?: never;
@@ -4925,6 +4925,8 @@ export interface components {
         EndedAccess: {
             /** @description The number of entries that the request has found and ended. A device that has ended with its session may be missing. */
             ended: number;
+            /** @description Whether the request has stopped before the end, to answer in time. Then repeat it. */
+            more?: boolean;
         };
         /** @description A running or finished erasure of a user, with what it has removed so far. */
         Erasure: {
@@ -6155,6 +6157,8 @@ export interface components {
             owner?: components["schemas"]["Name"];
             /** @description Whether the caller takes over what others would lose. Required if the user has dependents. */
             take_over?: boolean;
+            /** @description The user's id. With it, the request is safe to repeat, also after the name has passed to somebody else. */
+            user_id?: number;
         };
         NewReport: {
             reason: components["schemas"]["Title"];
@@ -6860,6 +6864,8 @@ export interface components {
             deleted: boolean;
             /** @description The first 100 entries that are still stored in the user's name. Checks and bridges among them go on working. */
             left: components["schemas"]["Access"][];
+            /** @description Whether the removal has stopped before the end, to answer in time. Then repeat it, with `user_id`. */
+            more?: boolean;
             user_id: number;
         };
         RenewLock: {

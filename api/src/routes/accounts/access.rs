@@ -1,12 +1,14 @@
 //! Routes that list and end what acts in a user's name, and what leads into a room.
 
+use std::time::Instant;
+
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::replica::Level;
 use quorate_state_machine::review::room::{AllowLogins, EndRoomAccess, ListRoomAccess};
 use quorate_state_machine::review::user::{ENDED_MAX, EndAccess, ListAccess, Scope, Whose};
-use quorate_state_machine::review::{Access, AccessId};
+use quorate_state_machine::review::{Access, AccessId, AccessKind};
 use quorate_state_machine::{Caller, Code, Position, TypedQuery};
 
 use crate::http::cursor::{self, List};
@@ -50,7 +52,8 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::new(wire::END_ALL_ACCESS, "End all that acts in a user's name")
                 .description(
                     "Keeps the session of the request, the entries with `is_sign_in`, and checks and bridges. You may \
-                     have to prove your identity first, with `POST /v1/me/confirmation`. It is safe to repeat.",
+                     have to prove your identity first, with `POST /v1/me/confirmation`. Repeat it while the answer has \
+                     `more`.",
                 )
                 .unconditional()
                 .errors(&[Code::Conflict]),
@@ -98,31 +101,40 @@ async fn end(call: Call) -> Result<Response, Problem> {
 }
 
 async fn end_all(call: Call) -> Result<Response, Problem> {
-    let mut answer = wire::EndedAccess::default();
-    let position;
-    (answer.ended, position) = end_everything(&call, &call.name("user")?).await?;
+    let (answer, position) = end_everything(&call, &call.name("user")?, pause_time(&call)?).await?;
     Ok(reply::json(StatusCode::OK, &answer)?.with_position(position))
 }
 
-/// Returns the number of entries that it has ended.
-pub(super) async fn end_everything(call: &Call, user: &str) -> Result<(u64, Position), Problem> {
+/// Returns when a request with many steps takes no further one, so that it answers before its client gives up.
+pub(super) fn pause_time(call: &Call) -> Result<Instant, Problem> {
+    Ok(Instant::now() + call.timeout()? / 3)
+}
+
+/// All access has ended when this returns. It may leave rows for another call, once it has ended some after `pause`.
+pub(super) async fn end_everything(
+    call: &Call,
+    user: &str,
+    pause: Instant,
+) -> Result<(wire::EndedAccess, Position), Problem> {
     let end = |scope| EndAccess {
         user: user.to_owned(),
         scope,
     };
-    let (mut after, mut ended) = (None, 0);
+    let (mut after, mut answer) = (None, wire::EndedAccess::default());
     loop {
         let (user, limit) = (Whose::Name(user.to_owned()), ENDED_MAX);
         let page = ask(call, ListAccess { user, after, limit }).await?.page;
         let is_ended = |entry: &&Access| entry.can_end() && !entry.is_current && !entry.id.kind.is_sign_in();
         let ids: Vec<AccessId> = page.items.iter().filter(is_ended).map(|entry| entry.id).collect();
         if !ids.is_empty() {
-            ended += ids.len() as u64;
+            answer.ended += ids.len() as u64;
             call.write(step(call)?, end(Scope::Listed(ids))).await?;
         }
         after = page.next;
-        if after.is_none() {
-            return Ok((ended, call.write(step(call)?, end(Scope::Rest)).await?.position));
+        // Each key must end by itself first, because only that ends what it has made for others.
+        answer.more = after.is_some_and(|id| id.kind > AccessKind::Key) && answer.ended > 0 && Instant::now() >= pause;
+        if after.is_none() || answer.more {
+            return Ok((answer, call.write(step(call)?, end(Scope::Rest)).await?.position));
         }
     }
 }

@@ -1,12 +1,14 @@
 //! Routes that list what others would lose with a user or by `strict_grants`, and that take it over.
 
+use std::time::Instant;
+
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::accounts::grants::dismissal::handover::{TakeOver, USERS_MAX};
 use quorate_state_machine::review::dependents::{GetDependence, ListDependents, Step};
 use quorate_state_machine::review::{Access, AccessId, AccessKind};
-use quorate_state_machine::{Code, Position, PutMember, Role, UserId};
+use quorate_state_machine::{Code, ListPage, Position, PutMember, Role, UserId};
 use serde_json::json;
 
 use super::access::{ask, next_cursor, page_params, step};
@@ -91,12 +93,12 @@ async fn take_over_from_user(call: Call) -> Result<Response, Problem> {
             "your own role comes from this admin: ask root or another admin to take over, or remove the admin",
         ));
     }
-    let position = take_over(&call, Some(&admin), None).await?;
+    let position = take_over(&call, Some(&admin)).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_position(position))
 }
 
 async fn take_over_from_former_admins(call: Call) -> Result<Response, Problem> {
-    let position = take_over(&call, None, None).await?;
+    let position = take_over(&call, None).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_position(position))
 }
 
@@ -153,31 +155,61 @@ pub(super) async fn has_any(call: &Call, user: &str, mut after: Option<AccessId>
     }
 }
 
-/// Takes over what `admin`, or else any former admin, has set. `owner` gets the rooms that have no other owner.
-pub(super) async fn take_over(call: &Call, admin: Option<&str>, owner: Option<&str>) -> Result<Position, Problem> {
+/// Takes over the passwords, identities and roles that `admin`, or else any former admin, has set.
+pub(super) async fn take_over(call: &Call, admin: Option<&str>) -> Result<Position, Problem> {
     let mut after = Some(AccessKind::Password.start());
     loop {
         let admin = admin.map(str::to_owned);
-        let question = ListDependents {
-            user: admin.clone(),
-            step: Step::TakeOver,
-            after,
-            limit: USERS_MAX,
-        };
-        let page = ask(call, question).await?;
-        let (rooms, given): (Vec<_>, Vec<_>) = page.items.into_iter().partition(|it| it.id.kind == AccessKind::Room);
-        // This may be refused until the caller confirms their session, so it comes before the rooms change.
-        let users = given.iter().map(|it| UserId(it.id.number)).collect();
+        let page = page_for_take_over(call, admin.clone(), after).await?;
+        let is_given = |id: &AccessId| id.kind < AccessKind::Room;
+        let users = page.items.iter().map(|it| it.id).filter(is_given);
+        let users = users.map(|id| UserId(id.number)).collect();
         let position = call.write(step(call)?, TakeOver { admin, users }).await?.position;
-        for (room, owner) in rooms.into_iter().filter_map(|it| it.room.zip(owner)) {
-            let (user, role) = (owner.to_owned(), Some(Role::Owner));
-            call.write(step(call)?, PutMember { room, user, role }).await?;
-        }
-        after = page.next;
+        after = page.next.filter(is_given);
         if after.is_none() {
             return Ok(position);
         }
     }
+}
+
+/// Gives `owner` the rooms that only the user owns. If it has given one after `pause`, it stops and returns its position.
+pub(super) async fn hand_over_rooms(
+    call: &Call,
+    user: &str,
+    owner: &str,
+    pause: Instant,
+) -> Result<Option<Position>, Problem> {
+    let mut after = Some(AccessKind::Room.start());
+    while after.is_some() {
+        let page = page_for_take_over(call, Some(user.to_owned()), after).await?;
+        for room in page.items.into_iter().filter_map(|it| it.room) {
+            let (user, role) = (owner.to_owned(), Some(Role::Owner));
+            let committed = call.write(step(call)?, PutMember { room, user, role }).await?;
+            if Instant::now() >= pause && !committed.result.invited.0 {
+                return Ok(Some(committed.position));
+            }
+        }
+        after = page.next;
+    }
+    Ok(None)
+}
+
+async fn page_for_take_over(
+    call: &Call,
+    user: Option<String>,
+    after: Option<AccessId>,
+) -> Result<ListPage<Access, AccessId>, Problem> {
+    let (step, limit) = (Step::TakeOver, USERS_MAX);
+    ask(
+        call,
+        ListDependents {
+            user,
+            step,
+            after,
+            limit,
+        },
+    )
+    .await
 }
 
 fn render(entry: Access) -> wire::Dependent {

@@ -2,6 +2,8 @@
 //!
 //! A removal is a series of bounded commands. The deletion comes last, so a request that fails halfway can be repeated.
 
+use std::time::Instant;
+
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
@@ -9,9 +11,9 @@ use quorate_service::error::Kind;
 use quorate_state_machine::review::AccessKind;
 use quorate_state_machine::review::dependents::GetDependence;
 use quorate_state_machine::review::user::{ListAccess, UserAccess, Whose};
-use quorate_state_machine::{Caller, Code, DeleteUser, GetUser, Me, UserId, WhoAmI};
+use quorate_state_machine::{Caller, Code, DeleteUser, GetUser, Me, Position, UserId, WhoAmI};
 
-use super::access::{ask, ask_as, end_everything, render, step};
+use super::access::{ask, ask_as, end_everything, pause_time, render, step};
 use super::dependents;
 use super::users::user_id;
 use crate::http::checks;
@@ -30,7 +32,8 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::new(wire::REMOVE_USER, "Remove a person who has left")
                 .description(
                     "For admins and root. Ends all that acts in the user's name, and deletes the account. The messages \
-                     stay. If the user has dependents, the request is refused (409) unless it has `take_over`.",
+                     stay. If the user has dependents, the request is refused (409) unless it has `take_over`. \
+                     Repeat it with `user_id` while the answer has `more`.",
                 )
                 .optional_body()
                 .unconditional()
@@ -55,35 +58,75 @@ async fn remove(call: Call) -> Result<Response, Problem> {
             return Err(Problem::bad_request("`owner` needs `take_over: true`"));
         }
     }
-    let has_rooms = dependents::has_any(&call, &user, Some(AccessKind::Room.start())).await?;
-    let (me, id) = (ask(&call, WhoAmI).await?, id_of(&call, &user).await?);
-    match wanted.take_over {
+    let id = match wanted.user_id {
+        Some(id) => UserId(id),
+        None => id_of(&call, &user).await?,
+    };
+    // This also refuses a caller who is no admin.
+    let (whose, after, limit) = (Whose::Id(id), None, 1);
+    let first = ListAccess {
+        user: whose,
+        after,
+        limit,
+    };
+    let found = call.read(call.read_intent(&call.params()?)?, first).await?;
+    let pause = pause_time(&call)?;
+    let position = match found.answer {
+        UserAccess { is_deleted: true, .. } => found.position,
+        UserAccess { is_deleting: true, .. } => call.app.wait_for_deletion(user, found.position, pause).await,
+        _ => end_and_delete(&call, (user, id), wanted, pause).await?,
+    };
+    // The caller's own role may have ended with the user.
+    let mut answer = what_is_left(id, |question| ask_as(&call, Caller::Root, question)).await?;
+    answer.more = !answer.deleted;
+    Ok(reply::json(StatusCode::OK, &answer)?.with_position(position))
+}
+
+/// Stops early if it has made progress after `pause`. The person's access ends first, because the rooms can take long.
+async fn end_and_delete(
+    call: &Call,
+    (user, id): (String, UserId),
+    wanted: wire::NewRemoval,
+    pause: Instant,
+) -> Result<Position, Problem> {
+    let has_rooms = dependents::has_any(call, &user, Some(AccessKind::Room.start())).await?;
+    let me = ask(call, WhoAmI).await?;
+    let owner = match wanted.take_over {
+        _ if id_of(call, &user).await? != id => return Err(conflict("`user_id` is not the id of this user")),
         _ if me.id == id => return Err(conflict("you cannot remove yourself: ask another admin")),
-        _ if ask(&call, GetDependence(id)).await?.token => {
+        _ if ask(call, GetDependence(id)).await?.token => {
             return Err(conflict(
                 "your token comes from this user, and would end before the removal does: sign in yourself, or ask \
                  another admin",
             ));
         }
-        None if has_rooms || dependents::has_any(&call, &user, None).await? => {
+        None if has_rooms || dependents::has_any(call, &user, None).await? => {
             return Err(conflict(
                 "others would lose something with this user: list the dependents, and then set `take_over`",
             ));
         }
-        Some(true) => {
-            let owner = new_owner(&call, has_rooms, id, wanted.owner, me).await?;
-            dependents::take_over(&call, Some(&user), Some(&owner)).await?;
-        }
-        None | Some(false) => {}
+        Some(true) => Some(new_owner(call, has_rooms, id, wanted.owner, me).await?),
+        None | Some(false) => None,
+    };
+    // This may be refused until the caller confirms their session, so it comes before any other change.
+    if owner.is_some() {
+        dependents::take_over(call, Some(&user)).await?;
     }
-    end_everything(&call, &user).await?;
-    let (intent, name) = (step(&call)?, user.clone());
-    let deadline = intent.deadline();
+    let (ended, position) = end_everything(call, &user, pause).await?;
+    if ended.more {
+        return Ok(position);
+    }
+    if let Some(owner) = owner
+        && let Some(position) = dependents::hand_over_rooms(call, &user, &owner, pause).await?
+    {
+        return Ok(position);
+    }
+    let (intent, name) = (step(call)?, user.clone());
     let committed = call.write(intent, DeleteUser { user }).await?;
-    let position = call.app.wait_for_deletion(name, committed.position, deadline).await;
-    // The caller's own role may have ended with the user.
-    let left = what_is_left(id, |question| ask_as(&call, Caller::Root, question)).await?;
-    Ok(reply::json(StatusCode::OK, &left)?.with_position(position))
+    Ok(call
+        .app
+        .wait_for_deletion(name, committed.position, pause_time(call)?)
+        .await)
 }
 
 async fn get(call: Call) -> Result<Response, Problem> {

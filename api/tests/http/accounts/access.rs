@@ -460,3 +460,64 @@ async fn a_removal_does_not_begin_with_a_token_that_it_would_end() {
     assert_eq!(ada.working().await, [true; 4]);
     ok_with(node, &given, "POST users/cy/removal", json!({})).await;
 }
+
+#[tokio::test]
+async fn ending_all_of_an_admin_ends_the_secrets_that_they_made_for_others() {
+    let Ada { node, .. } = &with_admins().await;
+    let link = ok(node, "ada", "POST users/cy/password-reset", Value::Null).await;
+    let hook = ok(
+        node,
+        "ada",
+        "POST rooms/board/incoming",
+        json!({"name": "as-bob", "sender": "bob"}),
+    )
+    .await;
+    let (_, token) = hook["url"].as_str().unwrap().split_once("/in/").unwrap();
+    let post = async || node.post(&format!("/in/{token}"), json!({"text": "hi"})).await;
+    post().await.expect(200);
+
+    ok(node, "root", "DELETE users/ada/access", Value::Null).await;
+    post().await.expect(404);
+    let set = async |link: &Value| {
+        let body = json!({"token": link["token"], "password": "another horse"});
+        node.send("PUT", "/v1/users/cy/password", &[], body.to_string()).await
+    };
+    assert!(set(&link).await.status.is_client_error());
+    let new = ok(node, "ada", "POST users/cy/password-reset", Value::Null).await;
+    set(&new).await.expect(204);
+}
+
+/// The shortest time limit makes each request stop after its first step.
+#[tokio::test(start_paused = true)]
+async fn a_slow_removal_ends_the_access_first_and_goes_on_in_later_requests() {
+    let ada = Ada::new().await;
+    let node = &ada.node;
+    for n in 0..30 {
+        let hook = json!({"name": format!("h{n}")});
+        let room = format!("r{}", n / 10);
+        if n % 10 == 0 {
+            ok(node, "ada", "POST rooms", json!({"room": room, "kind": "group"})).await;
+        }
+        ok(node, "ada", &format!("POST rooms/{room}/incoming"), hook).await;
+    }
+    let remove = async |user: &str| {
+        let body = json!({"take_over": true, "owner": "bob", "user_id": 3}).to_string();
+        let path = format!("/v1/users/{user}/removal");
+        node.send("POST", &path, &[("request-timeout-ms", "1")], body).await
+    };
+    remove("ann").await.problem(409, "conflict");
+    let first = remove("ada").await.expect(200).json();
+    assert_eq!((&first["deleted"], &first["more"]), (&json!(false), &json!(true)));
+    assert_eq!(ada.working().await, [false; 4]);
+    // One request ends the other hooks and gives one room, three give a room each, and the last one deletes.
+    for _ in 0..4 {
+        assert_eq!(remove("ada").await.expect(200).json()["more"], true);
+    }
+    let done = json!({"user_id": 3, "deleted": true, "left": []});
+    assert_eq!(remove("ada").await.expect(200).json(), done);
+    assert_eq!(column(&list(node, "root", "rooms/r2/members").await, "user"), "bob");
+
+    ok(node, "root", "POST users", json!({"user": "ada"})).await;
+    assert_eq!(remove("ada").await.expect(200).json(), done);
+    ok(node, "root", "GET users/ada", Value::Null).await;
+}

@@ -87,6 +87,7 @@ fn query(route: &Route) -> Vec<Case> {
             "position" => &["x", "1.1", "1.1.x", ""],
             "has_file" => &["false", "yes", ""],
             "order" => &["oldest", ""],
+            "step" => &["deletion", ""],
             "q" if route.pattern == "/v1/search" => &[""],
             "q" => &[long.as_str()],
             "attribute" => &["tea", ""],

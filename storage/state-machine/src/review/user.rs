@@ -76,6 +76,8 @@ pub struct ListAccess {
 pub struct UserAccess {
     pub user: UserId,
     pub is_deleted: bool,
+    /// Whether the deletion has begun, and has steps left.
+    pub is_deleting: bool,
     pub page: ListPage<Access, AccessId>,
 }
 
@@ -109,9 +111,11 @@ impl TypedQuery for ListAccess {
         debug_assert!(grants::Kind::ALL.iter().all(|kind| KINDS.contains(&listed_as(*kind))));
         let current = who.session.map(|(_, began)| began);
         let holder = Holder { read, user, current };
+        let account = read.row(at::User { user })?;
         Ok(UserAccess {
             user,
-            is_deleted: read.row(at::User { user })?.is_none(),
+            is_deleted: account.is_none(),
+            is_deleting: account.is_some_and(|row| row.is_deleting.0),
             page: page(&KINDS, (self.after, self.limit), |kind, after| {
                 holder.find(kind, after, self.limit)
             })?,

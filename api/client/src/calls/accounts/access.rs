@@ -80,6 +80,9 @@ pub struct RoomAccessList {
 pub struct EndedAccess {
     /// The number of entries that the request has found and ended. A device that has ended with its session may be missing.
     pub ended: u64,
+    /// Whether the request has stopped before the end, to answer in time. Then repeat it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub more: bool,
 }
 
 /// Something that another user or a room would lose, with a user or by `strict_grants`.
@@ -121,6 +124,10 @@ pub struct NewRemoval {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub owner: Option<String>,
+    /// The user's id. With it, the request is safe to repeat, also after the name has passed to somebody else.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "u64")]
+    pub user_id: Option<u64>,
 }
 
 /// What is left of a user.
@@ -130,6 +137,9 @@ pub struct Removal {
     pub user_id: u64,
     /// Whether the account is gone.
     pub deleted: bool,
+    /// Whether the removal has stopped before the end, to answer in time. Then repeat it, with `user_id`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub more: bool,
     /// The first 100 entries that are still stored in the user's name. Checks and bridges among them go on working.
     pub left: Vec<Access>,
 }
@@ -160,6 +170,7 @@ impl Client {
     }
 
     /// Ends all that acts in a user's name, except the caller's session, the ways to sign in, checks and bridges.
+    /// Repeat it while the answer has `more`.
     pub async fn end_all_access(&self, user: &str) -> Result<EndedAccess, Error> {
         self.call(END_ALL_ACCESS, [&user])?.idempotent().await
     }
@@ -206,10 +217,14 @@ impl Client {
         self.call(TAKE_OVER_FROM_FORMER_ADMINS, [])?.idempotent().await
     }
 
-    /// Ends all of a user's access, and deletes the account. For admins. The call is not repeated if its outcome is
-    /// unknown, because somebody else may have the name by then.
+    /// Ends all of a user's access, and deletes the account. For admins. Repeat it while the answer has `more`. Without
+    /// `user_id`, the call is not repeated if its outcome is unknown, because somebody else may have the name by then.
     pub async fn remove_user(&self, user: &str, removal: &NewRemoval) -> Result<Removal, Error> {
-        self.call(REMOVE_USER, [&user])?.json(removal).unrepeatable().await
+        let call = self.call(REMOVE_USER, [&user])?.json(removal);
+        match removal.user_id {
+            Some(_) => call.idempotent().await,
+            None => call.unrepeatable().await,
+        }
     }
 
     pub async fn removal(&self, user_id: u64) -> Result<Removal, Error> {

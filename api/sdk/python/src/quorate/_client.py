@@ -153,7 +153,12 @@ class AsyncQuorate:
 
     async def end_all_access(self, user: str) -> int:
         """Ends all entries except this session and the ways to sign in. Returns their number."""
-        return cast(int, (await self._api.call("DELETE", f"/v1/users/{segment(user)}/access"))["ended"])
+        ended = 0
+        while True:
+            step = cast(models.EndedAccess, await self._api.call("DELETE", f"/v1/users/{segment(user)}/access"))
+            ended += step["ended"]
+            if not step.get("more"):
+                return ended
 
     def dependents(self, user: str) -> AsyncGenerator[models.Dependent, None]:
         """Yields what others would lose if the user were removed. For admins."""
@@ -179,7 +184,11 @@ class AsyncQuorate:
         If there are `dependents`, it raises `conflict` unless `take_over` is given.
         """
         body = present(take_over=take_over, owner=owner)
-        return cast(models.Removal, await self._api.call("POST", f"/v1/users/{segment(user)}/removal", body))
+        while True:
+            removal = cast(models.Removal, await self._api.call("POST", f"/v1/users/{segment(user)}/removal", body))
+            if not removal.get("more"):
+                return removal
+            body = {**body, "user_id": removal["user_id"]}
 
     async def link_previews_enabled(self) -> bool:
         return cast(models.PreviewSettings, await self._api.call("GET", "/v1/previews"))["enabled"]

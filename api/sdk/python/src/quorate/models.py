@@ -1368,6 +1368,7 @@ class ElectionEvents(TypedDict):
 
 class EndedAccess(TypedDict):
     ended: int
+    more: NotRequired[bool]
 
 
 class Erasure(TypedDict):
@@ -2490,6 +2491,7 @@ class NewRedactions(TypedDict):
 class NewRemoval(TypedDict):
     owner: NotRequired[str]
     take_over: NotRequired[bool]
+    user_id: NotRequired[int]
 
 
 class NewReport(TypedDict):
@@ -3012,6 +3014,7 @@ Refill = TypedDict("Refill", {"from": NotRequired[int]})
 class Removal(TypedDict):
     deleted: bool
     left: list[Access]
+    more: NotRequired[bool]
     user_id: int
 
 

@@ -31,7 +31,13 @@ export class AccessApi {
 
   /** Ends all entries except this session and those with `is_sign_in`. Returns their number. */
   async endAll(user: string, options: CallOptions = {}): Promise<number> {
-    return (await this.#quorate.delete("/v1/users/{user}/access", { ...options, path: { user } })).ended;
+    for (let ended = 0; ;) {
+      const step = await this.#quorate.delete("/v1/users/{user}/access", { ...options, path: { user } });
+      ended += step.ended;
+      if (step.more !== true) {
+        return ended;
+      }
+    }
   }
 
   /** Returns all that leads into the room. For its owners and for admins. */
@@ -96,14 +102,20 @@ export class AccessApi {
 
   /**
    * Ends all that acts in the user's name, and deletes the account. If there are `dependents()`, it rejects with
-   * `conflict` unless `take_over` is given. For admins. It is not repeated if its outcome is unknown.
+   * `conflict` unless `take_over` is given. For admins. It is not repeated if its outcome is unknown. A large removal
+   * takes several requests.
    */
-  remove(
+  async remove(
     user: string,
     body: BodyOf<"post", "/v1/users/{user}/removal"> = {},
     options: CallOptions = {},
   ): Promise<Removal> {
-    return this.#quorate.post("/v1/users/{user}/removal", { ...options, path: { user }, body });
+    let removal = await this.#quorate.post("/v1/users/{user}/removal", { ...options, path: { user }, body });
+    while (removal.more === true) {
+      const again = { ...body, user_id: removal.user_id };
+      removal = await this.#quorate.post("/v1/users/{user}/removal", { ...options, path: { user }, body: again });
+    }
+    return removal;
   }
 
   /** Returns what is `left` of a removed user. */

@@ -1,2 +1,0 @@
-/* Built from api/web/src. The licences of the libraries in it are in licences.txt. */
-import{a,b}from"./chunk-GV26K3VC.js";import"./chunk-LMVAUIC3.js";import"./chunk-T66ML6P2.js";import"./chunk-J4YGXTIR.js";import"./chunk-ZOLFK3A4.js";import"./chunk-YMUNBQIG.js";import"./chunk-HJJWPXFB.js";import"./chunk-TJABWSOG.js";import"./chunk-CQWNI524.js";import"./chunk-2DLO3UL2.js";import"./chunk-RBEB6WYT.js";export{b as Confirm,a as confirmed};

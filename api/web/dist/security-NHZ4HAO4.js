@@ -1,2 +1,0 @@
-/* Built from api/web/src. The licences of the libraries in it are in licences.txt. */
-import{b as a}from"./chunk-ID67BGMT.js";import"./chunk-RDZRL4SW.js";import"./chunk-Z7FMYVPR.js";import"./chunk-LMVAUIC3.js";import"./chunk-T66ML6P2.js";import"./chunk-J4YGXTIR.js";import"./chunk-ZOLFK3A4.js";import"./chunk-YMUNBQIG.js";import"./chunk-HJJWPXFB.js";import"./chunk-TJABWSOG.js";import"./chunk-CQWNI524.js";import"./chunk-2DLO3UL2.js";import"./chunk-RBEB6WYT.js";export{a as Security};
