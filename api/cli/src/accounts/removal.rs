@@ -1,6 +1,6 @@
 //! `quorate user remove`: removes a person who has left.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use quorate_client::{Client, Error, wire};
@@ -10,6 +10,8 @@ use super::{access, dependents};
 use crate::terminal::exit::Failure;
 use crate::terminal::output::Output;
 use crate::terminal::status_line::StatusLine;
+
+const POLL_PAUSE: Duration = Duration::from_millis(500);
 
 const HELP: &str = "\
 The command ends the person's sessions, apps, keys, devices, hooks, links and scheduled messages, and
@@ -60,7 +62,7 @@ impl Remove {
         }
         wanted.user_id = Some(client.user(&user).await?.id);
         let removal = remove(client, &user, &wanted, output).await?;
-        if removal.left.is_empty() {
+        if removal.deleted && removal.left.is_empty() {
             return output.value(&removal, || {
                 format!("{user} is removed, and nothing is left in their name")
             });
@@ -69,6 +71,7 @@ impl Remove {
             removal.left.iter().map(access::row).collect()
         })?;
         let text = match removal.left.iter().filter_map(access::advice_if_staying).count() {
+            _ if !removal.deleted => "the account is locked, and the cluster finishes its deletion",
             0 => "the account is deleted; these entries are still stored, and do nothing",
             staying if staying == removal.left.len() => "the account is deleted, but these entries stay",
             _ => "the account is deleted; its checks and bridges stay, and the other entries do nothing",
@@ -86,20 +89,31 @@ async fn remove(
     output: &Output,
 ) -> Result<wire::Removal, Failure> {
     let (mut status, began) = (StatusLine::new(output.format()), Instant::now());
-    loop {
-        let hint = || "if the removal has begun, repeat the command to finish it".to_owned();
-        let removal = client.remove_user(user, wanted).await.map_err(|error| match error {
-            Error::Refused(_) => Failure::from(error),
-            _ => Failure::from(error).with_hint(hint()),
-        })?;
-        if !removal.more {
-            return Ok(removal);
-        }
-        let seconds = began.elapsed().as_secs();
+    let mut report = |state: &str| {
         status.report(&format!(
-            "the sessions, keys and hooks of {user} have ended; still removing after {seconds} s"
-        ));
+            "{state}; still removing after {} s",
+            began.elapsed().as_secs()
+        ))
+    };
+    let hint = || "if the removal has begun, repeat the command to finish it".to_owned();
+    let mut removal = loop {
+        match client.remove_user(user, wanted).await {
+            Ok(removal) if removal.more => report("the sessions, keys and hooks have ended"),
+            Ok(removal) => break removal,
+            Err(error @ Error::Refused(_)) => return Err(error.into()),
+            Err(error) => return Err(Failure::from(error).with_hint(hint())),
+        }
+    };
+    while !removal.deleted {
+        report("the account is locked");
+        tokio::time::sleep(POLL_PAUSE).await;
+        // The caller's own role may have ended with the user. The cluster goes on in any case.
+        let Ok(later) = client.removal(removal.user_id).await else {
+            break;
+        };
+        removal = later;
     }
+    Ok(removal)
 }
 
 fn preview(own: &[wire::Access], dependents: &[wire::Dependent], output: &Output) -> Result<(), Failure> {

@@ -2,8 +2,6 @@
 //!
 //! A removal is a series of bounded commands. The deletion comes last, so a request that fails halfway can be repeated.
 
-use std::time::Instant;
-
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
@@ -70,25 +68,24 @@ async fn remove(call: Call) -> Result<Response, Problem> {
         limit,
     };
     let found = call.read(call.read_intent(&call.params()?)?, first).await?;
-    let pause = pause_time(&call)?;
-    let position = match found.answer {
-        UserAccess { is_deleted: true, .. } => found.position,
-        UserAccess { is_deleting: true, .. } => call.app.wait_for_deletion(user, found.position, pause).await,
-        _ => end_and_delete(&call, (user, id), wanted, pause).await?,
+    let (position, more) = match found.answer.is_deleted || found.answer.is_deleting {
+        true => (found.position, false),
+        false => end_and_delete(&call, (user, id), wanted).await?,
     };
     // The caller's own role may have ended with the user.
     let mut answer = what_is_left(id, |question| ask_as(&call, Caller::Root, question)).await?;
-    answer.more = !answer.deleted;
+    answer.more = more;
     Ok(reply::json(StatusCode::OK, &answer)?.with_position(position))
 }
 
-/// Stops early if it has made progress after `pause`. The person's access ends first, because the rooms can take long.
+/// Returns true if it has stopped before the deletion, to answer in time. The person's access ends first, because the
+/// rooms can take long.
 async fn end_and_delete(
     call: &Call,
     (user, id): (String, UserId),
     wanted: wire::NewRemoval,
-    pause: Instant,
-) -> Result<Position, Problem> {
+) -> Result<(Position, bool), Problem> {
+    let pause = pause_time(call)?;
     let has_rooms = dependents::has_any(call, &user, Some(AccessKind::Room.start())).await?;
     let me = ask(call, WhoAmI).await?;
     let owner = match wanted.take_over {
@@ -114,19 +111,17 @@ async fn end_and_delete(
     }
     let (ended, position) = end_everything(call, &user, pause).await?;
     if ended.more {
-        return Ok(position);
+        return Ok((position, true));
     }
     if let Some(owner) = owner
         && let Some(position) = dependents::hand_over_rooms(call, &user, &owner, pause).await?
     {
-        return Ok(position);
+        return Ok((position, true));
     }
     let (intent, name) = (step(call)?, user.clone());
     let committed = call.write(intent, DeleteUser { user }).await?;
-    Ok(call
-        .app
-        .wait_for_deletion(name, committed.position, pause_time(call)?)
-        .await)
+    let finished = call.app.wait_for_deletion(name, committed.position, pause_time(call)?);
+    Ok((finished.await, false))
 }
 
 async fn get(call: Call) -> Result<Response, Problem> {
