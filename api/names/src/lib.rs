@@ -4,11 +4,13 @@
 //! Existing users and rooms keep their names, so the state machine's rules are more permissive. Lock names are not
 //! checked: an unused lock is deleted after a while, so a new lock name cannot be distinguished from an old one.
 //!
-//! [`duration`] parses the times that flags and settings take.
+//! [`duration`] parses the times that flags and settings take, and `email` the addresses that people type.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod duration;
+#[doc(hidden)]
+pub mod email;
 pub mod invisible;
 
 /// Returns the reason why a new user or room cannot have this name, or `None` if it can.
