@@ -347,6 +347,28 @@ test("replies in a followed thread are counted until the thread is read", async 
   await until(annRoom, () => counts(annRoom) === "0,0");
 });
 
+test("a redacted reply is subtracted once, even if the thread's counts arrive before the event", async (t) => {
+  const [ann, bob] = [await signUp(t), await signUp(t, { first: 1 })];
+  const [annRoom, bobRoom] = await joinAll("overtaken", ann, bob);
+  await annRoom.send("question");
+  await bobRoom.thread(1).send("one");
+  await bobRoom.thread(1).send("two");
+  const thread = annRoom.thread(1);
+  await thread.load();
+  assert.equal(thread.unread, 2);
+
+  const apply = thread.apply.bind(thread);
+  const redaction = new Promise((resolve) => {
+    thread.apply = (event) => (event.event === "redact" ? resolve(event) : apply(event));
+  });
+  await bobRoom.redact(2);
+  const counted = until(thread, () => thread.unread === 1);
+  thread.refresh();
+  await counted;
+  apply(await redaction);
+  assert.equal(thread.unread, 1);
+});
+
 test("a reply to a long thread is shown at once, and ends up after all other replies", async (t) => {
   const ann = await signUp(t);
   const [room] = await joinAll("answers", ann);

@@ -1,3 +1,4 @@
+import { revisionOf } from "../client/position.js";
 import { type StreamOptions, type Tokens, streamMessage } from "../client/writer.js";
 import { coalesce } from "../util/coalesce.js";
 import { hasCode } from "../error.js";
@@ -35,6 +36,8 @@ export class Thread extends Store {
   #messages: readonly RoomMessage[] | undefined;
   #unread = 0;
   #mentions = 0;
+  /** The revision at which the node counted the unread replies. The feed may still bring earlier events. */
+  #countedAt = 0;
   #read = 0;
   /** The read position that the cluster has confirmed. */
   #confirmedRead = 0;
@@ -174,7 +177,7 @@ export class Thread extends Store {
   async reload(): Promise<void> {
     const around = this.hasNewer ? this.#timeline.first : this.isWatched ? "unread" : "newest";
     // After a restore from a backup, the thread may be shorter than it was.
-    this.#lastSeq = this.#read = this.#confirmedRead = 0;
+    this.#lastSeq = this.#read = this.#confirmedRead = this.#countedAt = 0;
     this.#replies.forgetCursors();
     this.#timeline.detach();
     await this.load({ around });
@@ -217,7 +220,7 @@ export class Thread extends Store {
       }
     } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
       const reply = this.#timeline.find(event.data.seq);
-      if (event.event === "redact" && reply && this.#isUnread(reply)) {
+      if (event.event === "redact" && event.data.rev > this.#countedAt && reply && this.#isUnread(reply)) {
         this.#version += 1;
         this.#unread = Math.max(this.#unread - 1, 0);
         this.#mentions = Math.max(this.#mentions - Number(this.#mentionsUser(reply)), 0);
@@ -298,7 +301,10 @@ export class Thread extends Store {
   /** Fetches a page of replies, and takes the thread's state from it. */
   async #page(cursor: string | undefined, limit: number): Promise<ThreadPage> {
     const version = this.#version;
-    const page = await this.#fetchPage({ cursor, limit });
+    let revision = 0;
+    const page = await this.#fetchPage({ cursor, limit }, (headers) => {
+      revision = revisionOf(headers.get("x-quorate-position") ?? "") || 0;
+    });
     if (version !== this.#version) {
       this.#fetchState().catch(() => undefined);
     }
@@ -311,16 +317,20 @@ export class Thread extends Store {
       if (page.read >= this.#read) {
         // Nodes of an earlier release do not send `mentions`.
         [this.#read, this.#unread, this.#mentions] = [page.read, page.unread, page.mentions || 0];
+        this.#countedAt = revision;
       }
       this.#context.changes.add(this);
     }
     return page;
   }
 
-  async #fetchPage(query: { cursor: string | undefined; limit: number }): Promise<ThreadPage> {
+  async #fetchPage(
+    query: { cursor: string | undefined; limit: number },
+    onHeaders: (headers: Headers) => void,
+  ): Promise<ThreadPage> {
     const { quorate } = this.#context;
     try {
-      return await quorate.get("/v1/rooms/{room}/threads/{seq}", { path: this.#path, query });
+      return await quorate.get("/v1/rooms/{room}/threads/{seq}", { path: this.#path, query, onHeaders });
     } catch (error) {
       if (!hasCode(error, "not_found")) {
         throw error;
