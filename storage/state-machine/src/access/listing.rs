@@ -14,7 +14,7 @@ pub(crate) const NAME_PREFIX: &str = "matrix:";
 pub(crate) struct PublishedRow {}
 
 /// Returns whether a Matrix client has created the room. For most native rooms it reads nothing.
-fn is_matrix<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, row: &RoomRow) -> Result<bool, Fatal> {
+pub(crate) fn is_matrix<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, row: &RoomRow) -> Result<bool, Fatal> {
     // Only an undelete gives a Matrix room another name, and it records an absence.
     if !row.name.starts_with(NAME_PREFIX) && row.absences.0.is_empty() {
         return Ok(false);

@@ -14,6 +14,8 @@ pub mod calls;
 #[doc(hidden)]
 pub mod channels;
 mod claims;
+#[doc(hidden)]
+pub mod content;
 mod devices;
 mod due;
 mod key;
@@ -22,6 +24,8 @@ pub mod levels;
 #[doc(hidden)]
 pub mod missed;
 mod outbox;
+#[doc(hidden)]
+pub mod preferences;
 mod settings;
 
 pub use self::addresses::{AddressBackfillRow, AddressRow};

@@ -120,7 +120,7 @@ pub(crate) fn sanitize(mut html: &str) -> String {
 }
 
 /// Returns the text of sanitised HTML, with a placeholder for each spoiler.
-pub(super) fn without_spoilers(safe: &str) -> String {
+pub(crate) fn without_spoilers(safe: &str) -> String {
     // `hidden` counts the open elements from the outermost spoiler on.
     let (mut shown, mut hidden) = (String::new(), 0_usize);
     for (tag, text) in parts(safe) {
@@ -138,6 +138,62 @@ pub(super) fn without_spoilers(safe: &str) -> String {
         }
     }
     shown.trim().to_owned()
+}
+
+/// A piece of the text that a reader sees.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct Run {
+    pub text: String,
+    /// In code and in links, `@` mentions nobody.
+    pub is_literal: bool,
+}
+
+/// Returns what a reader sees of sanitised HTML, whose end may be cut off. Items keep their bullet or number, and each
+/// spoiler becomes a placeholder. The result is never stored.
+#[doc(hidden)]
+pub fn runs_of(safe: &str) -> Vec<Run> {
+    let whole = match safe.rsplit_once('<') {
+        Some((before, tag)) if !tag.contains('>') => before,
+        _ => safe,
+    };
+    let (mut runs, mut open) = (Vec::new(), Vec::<Tag<'_>>::new());
+    // For each open list, the number of its next item.
+    let mut numbers = Vec::<Option<u64>>::new();
+    let is_hidden = |open: &[Tag<'_>]| open.iter().any(|tag| tag.get(SPOILER).is_some());
+    for (tag, mut text) in parts(whole) {
+        match tag {
+            Some(tag) if tag.is_end => {
+                open.pop();
+                if tag.is_one_of("ul ol") {
+                    numbers.pop();
+                }
+            }
+            Some(tag) if !tag.is_one_of("br hr") => {
+                match (tag.name.as_str(), numbers.last_mut()) {
+                    ("ul", _) => numbers.push(None),
+                    ("ol", _) => numbers.push(tag.get("start").map_or(Some(1), |start| start.parse().ok())),
+                    ("li", Some(Some(number))) => {
+                        text.insert_str(0, &format!("\n{number}."));
+                        *number = number.saturating_add(1);
+                    }
+                    ("li", _) => text.insert_str(0, "\n•"),
+                    _ => {}
+                }
+                if tag.get(SPOILER).is_some() && !is_hidden(&open) {
+                    let (text, is_literal) = ("▒▒▒".to_owned(), true);
+                    runs.push(Run { text, is_literal });
+                }
+                open.push(tag);
+            }
+            _ => {}
+        }
+        if !is_hidden(&open) {
+            let is_literal = open.iter().any(|tag| tag.is_one_of("a code pre"));
+            runs.push(Run { text, is_literal });
+        }
+    }
+    runs
 }
 
 /// Returns the text of sanitised HTML, followed by its links and labels. Returns `None` if `body` has all of that.
