@@ -181,7 +181,7 @@ mod tests {
         // Their texts are for the user and for admins. A report must be able to quote what a check refuses.
         "ReportMessage PutData PutAccountData CreateSession OpenSession OpenServiceSession SignInWithFactor",
         "RedeemLoginToken RedeemCode RefreshSession AddKey AddFactor EditDevices PutDevice RegisterDevice",
-        "RegisterChannel EditPusher EditPushRule PutNotifications",
+        "RegisterChannel EditPusher EditPushRule PutNotifications UpdatePreferences RegisterForAllEvents",
         // Their texts are for programs, or are addresses.
         "AcquireLock ShareLock PutCandidate PutGroup PutHook SettleDeliveries StartCall JoinCall UploadKeys",
         "PutSigningKeys AddSignatures SendToDevices EditKeyBackup SetAvatarUri UpgradeRoom PutReadMarkers",

@@ -47,6 +47,9 @@ pub struct Device {
     pub paused: Since<6, bool>,
     #[doc(hidden)]
     pub channel: Since<6, Channel>,
+    /// Whether the device also wants notifications without a message, such as invitations.
+    #[doc(hidden)]
+    pub all_events: Since<7, bool>,
 }
 
 /// How notifications reach a device. `Debug` hides the secrets. Tags are never reused.

@@ -69,8 +69,9 @@ use crate::chat::previews::fetching::StoreLinkPreview;
 use crate::chat::previews::switch::SetLinkPreviews;
 use crate::chat::push::apps::PutPushApp;
 use crate::chat::push::calls::ClaimCalls;
-use crate::chat::push::channels::RegisterChannel;
+use crate::chat::push::channels::{RegisterChannel, RegisterForAllEvents};
 use crate::chat::push::levels::PutRoomLevel;
+use crate::chat::push::preferences::UpdatePreferences;
 use crate::chat::push::{
     ClaimDue, ClaimIntoOutbox, ForgetDevice, KeepPushKey, PutDevice, PutNotifications, RegisterDevice, SettleOutbox,
 };
@@ -556,6 +557,10 @@ commands! {
     TakeOver -> Changed, once;
     #[doc(hidden)]
     NoteIncomingUse -> Changed, once;
+    #[doc(hidden)]
+    UpdatePreferences -> Changed, keyed;
+    #[doc(hidden)]
+    RegisterForAllEvents -> Changed, keyed;
 }
 
 impl Command {

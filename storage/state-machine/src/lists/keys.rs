@@ -86,6 +86,7 @@ use crate::chat::previews::LinkPreviewRow;
 use crate::chat::previews::switch::PreviewsOnRow;
 use crate::chat::push::apps::PushAppRow;
 use crate::chat::push::levels::ListenerRow;
+use crate::chat::push::preferences::{HasKeywordsRow, PreferencesRow};
 use crate::chat::push::{
     AddressBackfillRow, AddressRow, DevicesRow, ImportedReplyRow, NotifierRow, NotifyAllRow, OutboxRow, OutboxSizeRow,
     PushKeyRow, PushSettingsRow,
@@ -543,6 +544,12 @@ keys! {
     Devices { user: UserId } = 0x82, DevicesRow = 162, Nothing;
     /// The user's push settings.
     Wishes { user: UserId } = 0x83, PushSettingsRow = 163, User;
+    /// The user's pause, keywords and language, and whether their mails quote messages.
+    #[doc(hidden)]
+    Preferences { user: UserId } = 280, PreferencesRow, User;
+    /// A user who has keywords.
+    #[doc(hidden)]
+    HasKeywords { user: UserId } = 281, HasKeywordsRow, User;
     /// A user who is notified of all messages.
     Eager { user: UserId } = 0x84, NotifyAllRow = 164, Nothing;
     /// Marks an imported thread reply, which triggers no notifications.

@@ -1,9 +1,10 @@
-//! Registers the devices that need more than a target: phones, and web hooks with a secret.
+//! Registers the devices that need more than a target: phones, web hooks with a secret, and those that want all events.
 
 use std::ops::RangeInclusive;
 
 use super::RegisterDevice;
 use super::apps::{self, PHONES, PushService};
+use super::preferences::PREFERENCES;
 use crate::accounts::devices::of_user;
 pub use crate::accounts::devices::{Channel, Phone};
 use crate::engine::prelude::*;
@@ -70,6 +71,12 @@ impl Rules for RegisterChannel {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        self.register(context, false)
+    }
+}
+
+impl RegisterChannel {
+    fn register<V: View>(self, context: &mut Context<'_, V>, all_events: bool) -> Result<Applied<Changed>, Stop> {
         let (mut device, mut channel) = (*self.device, self.channel);
         if let Channel::Phone(phone) = &mut channel {
             let app = apps::require(&context.read(), &phone.app)?;
@@ -84,7 +91,42 @@ impl Rules for RegisterChannel {
             device.target.url = format!("phone:{}:{}", phone.app, phone.token);
             (device.target.keys, device.exclusive) = (None, true);
         }
-        device.register(context, channel)
+        device.register(context, channel, all_events)
+    }
+}
+
+/// Like [`RegisterChannel`], for a device that also wants notifications without a message, such as invitations.
+///
+/// ```script
+/// raise-version 7
+/// create-user alice
+/// @alice RegisterForAllEvents d url None false false 0
+/// @alice RegisterForAllEvents d url None false false 0
+/// @alice RegisterChannel d url None false false 0
+/// ---
+/// 1 @0 version=7
+/// 2 @1 user alice id=1 rev=1 created_at=0
+/// 3 @2 changed
+/// 4 @2 changed
+/// 5 @3 changed
+/// ```
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct RegisterForAllEvents(pub RegisterChannel);
+
+impl Rules for RegisterForAllEvents {
+    const PROPERTIES: Properties = Properties::new(PREFERENCES, Guests::Allowed).in_transactions();
+    const IN_MATRIX: InMatrix = InMatrix::Nothing;
+
+    fn audit(&self) -> Audit {
+        Audit::NONE
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Rules::check(&mut self.0)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        self.0.register(context, true)
     }
 }
 

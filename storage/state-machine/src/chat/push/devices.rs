@@ -88,7 +88,7 @@ impl Rules for RegisterDevice {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
-        self.register(context, Channel::Plain)
+        self.register(context, Channel::Plain, false)
     }
 }
 
@@ -97,6 +97,7 @@ impl RegisterDevice {
         self,
         context: &mut Context<'_, V>,
         channel: Channel,
+        all_events: bool,
     ) -> Result<Applied<Changed>, Stop> {
         let user = context.caller.id;
         let mut devices = of_user(&context.read(), user)?;
@@ -114,6 +115,7 @@ impl RegisterDevice {
             at_least_once: Since(self.at_least_once),
             paused: Since(false),
             channel: Since(channel),
+            all_events: Since(all_events),
             device: self.device,
             target: self.target,
             session: context.caller.session.map(|(_, began)| began),
