@@ -4,7 +4,8 @@
 //! Existing users and rooms keep their names, so the state machine's rules are more permissive. Lock names are not
 //! checked: an unused lock is deleted after a while, so a new lock name cannot be distinguished from an old one.
 //!
-//! [`duration`] parses the times that flags and settings take, and `email` the addresses that people type.
+//! [`duration`] parses the times that flags and settings take, `email` the addresses that people type, and
+//! `people` lists of them.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -12,6 +13,8 @@ pub mod duration;
 #[doc(hidden)]
 pub mod email;
 pub mod invisible;
+#[doc(hidden)]
+pub mod people;
 
 /// Returns the reason why a new user or room cannot have this name, or `None` if it can.
 pub fn refusal(name: &str) -> Option<String> {

@@ -5,14 +5,16 @@ use quorate_client::Client;
 use quorate_client::wire::{InviteLink, InviteMail, InviteRole, NewInviteLink};
 use serde_json::json;
 
+use super::invite_mail::Recipients;
 use super::sessions::DAY_MS;
 use crate::links;
 use crate::terminal::exit::Failure;
-use crate::terminal::output::{Output, escape_name};
+use crate::terminal::output::Output;
 
 const EXAMPLES: &str = "Examples:
   quorate invite create --room general --uses 10
   quorate invite mail ben@example.com
+  quorate invite mail --file staff.csv --room general
   quorate invite mail --imported
   quorate invite policy --all-users true --default-rooms general news";
 
@@ -28,14 +30,11 @@ pub enum Invite {
         uses: Option<u32>,
     },
     /// Send each e-mail address an invite link that works once
+    ///
+    /// An address that is refused does not stop the others. The command names each, and then fails.
     Mail {
-        /// E-mail addresses
-        #[arg(required_unless_present = "imported")]
-        addresses: Vec<String>,
-        /// Invite the people from `quorate import` who have an e-mail address but cannot sign in yet, up to 4000 at a
-        /// time (admins only). People who already have an open invitation from an admin are skipped
-        #[arg(long)]
-        imported: bool,
+        #[command(flatten)]
+        recipients: Recipients,
         #[command(flatten)]
         terms: Terms,
     },
@@ -89,29 +88,14 @@ impl Invite {
                     format!("{}/#invite={}", page.trim_end_matches('/'), link.token)
                 })
             }
-            Invite::Mail {
-                mut addresses,
-                imported,
-                terms,
-            } => {
-                if imported {
-                    let people = client.waiting_people().await?.users;
-                    addresses.extend(people.into_iter().filter_map(|person| person.email));
-                }
+            Invite::Mail { recipients, terms } => {
                 let mut mail = InviteMail::default();
                 (mail.role, mail.rooms, mail.ttl_ms) = (terms.role, terms.rooms, Some(terms.days * DAY_MS));
-                for address in addresses {
-                    mail.email = address;
-                    client.mail_invite_link(&mail).await?;
-                    output.value(&json!({ "invited": mail.email }), || {
-                        format!("invited {}", escape_name(&mail.email))
-                    })?;
-                }
-                Ok(())
+                recipients.invite(mail, &client, output).await
             }
             Invite::List => {
                 let list = client.invite_links().await?;
-                let columns = ["id", "by", "sent to", "role", "rooms", "uses", "ends in days"];
+                let columns = ["id", "by", "sent to", "role", "rooms", "uses", "ends in days", "mail"];
                 output.table(&list, &columns, || list.links.iter().map(row).collect())
             }
             Invite::Revoke { id } => {
@@ -158,5 +142,6 @@ fn row(link: &InviteLink) -> Vec<String> {
         link.rooms.join(" "),
         (link.uses_max).map_or_else(|| link.uses.to_string(), |max| format!("{} of {max}", link.uses)),
         link.expires_in_ms.div_ceil(DAY_MS).to_string(),
+        link.mail.as_ref().map(super::mail::describe_outcome).unwrap_or_default(),
     ]
 }

@@ -9,11 +9,13 @@ mod erasures;
 pub mod factors;
 #[doc(hidden)]
 pub mod invite_links;
+mod invite_mail;
 pub mod keys;
 pub mod login;
 #[doc(hidden)]
 pub mod mail;
 pub mod notify;
+mod notify_preferences;
 pub mod policy;
 pub(crate) mod policy_advice;
 #[doc(hidden)]

@@ -1,4 +1,4 @@
-//! Reads JSON or YAML from a file or standard input, accepting the encodings and line endings of Windows too.
+//! Reads JSON, YAML or other text from a file or standard input, accepting the encodings and line endings of Windows too.
 
 use std::borrow::Cow;
 use std::io::Read;
@@ -14,19 +14,20 @@ const BYTES_MAX: u64 = 32 << 20;
 
 /// Reads and parses the JSON in `path`, or in standard input if `path` is `-`.
 pub(crate) fn json<T: DeserializeOwned>(path: &Path) -> Result<T, Failure> {
-    read(path, parse)
+    bytes(path, parse)
 }
 
 /// Like [`json`], for YAML, of which JSON is a part.
 pub(crate) fn yaml<T: DeserializeOwned>(path: &Path) -> Result<T, Failure> {
     // The parser's own message would quote the lines around the error, which may hold a token.
     let options = serde_saphyr::options! { with_snippet: false };
-    read(path, |bytes| {
+    bytes(path, |bytes| {
         serde_saphyr::from_str_with_options(&decode(bytes, "YAML")?, options).map_err(|error| error.to_string())
     })
 }
 
-fn read<T>(path: &Path, parse: impl FnOnce(&[u8]) -> Result<T, String>) -> Result<T, Failure> {
+/// Reads `path`, or standard input if it is `-`, and parses it. An error names the file.
+pub(crate) fn bytes<T>(path: &Path, parse: impl FnOnce(&[u8]) -> Result<T, String>) -> Result<T, Failure> {
     let (name, source): (String, std::io::Result<Box<dyn Read>>) = match path.to_str() {
         Some("-") => ("standard input".to_owned(), Ok(Box::new(std::io::stdin()))),
         _ => (
@@ -38,7 +39,10 @@ fn read<T>(path: &Path, parse: impl FnOnce(&[u8]) -> Result<T, String>) -> Resul
     source
         .and_then(|source| source.take(BYTES_MAX + 1).read_to_end(&mut bytes))
         .map_err(|error| error.to_string())
-        .and_then(|_| parse(&bytes))
+        .and_then(|count| match count as u64 > BYTES_MAX {
+            true => Err(format!("it is larger than {} MiB", BYTES_MAX >> 20)),
+            false => parse(&bytes),
+        })
         .map_err(|why| Failure::Usage(format!("{name}: {why}")))
 }
 
@@ -49,9 +53,6 @@ fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
 /// Decodes text, using a byte order mark to detect the encoding, because Windows PowerShell writes UTF-16. CRLF needs no
 /// handling: both formats accept it.
 fn decode<'a>(bytes: &'a [u8], format: &str) -> Result<Cow<'a, str>, String> {
-    if bytes.len() as u64 > BYTES_MAX {
-        return Err(format!("it is larger than {} MiB", BYTES_MAX >> 20));
-    }
     let (encoding, mark) = Encoding::for_bom(bytes).unwrap_or((UTF_8, 0));
     let text = encoding
         .decode_without_bom_handling_and_without_replacement(&bytes[mark..])

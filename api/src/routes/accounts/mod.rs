@@ -9,8 +9,10 @@ mod export;
 mod factors;
 mod identities;
 mod invite_links;
+mod invite_recipients;
 mod keys;
 mod mail;
+mod mail_server;
 mod oidc;
 mod passkeys;
 mod passwords;
@@ -39,9 +41,11 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = factors::routes(table);
     table = user_data::routes(table);
     table = mail::routes(table);
+    table = mail_server::routes(table);
     table = policy::routes(table);
     table = policy_advice::routes(table);
     table = invite_links::routes(table);
+    table = invite_recipients::routes(table);
     table = access::routes(table);
     table = dependents::routes(table);
     removals::routes(table)

@@ -217,3 +217,27 @@ async fn a_name_neither_blocks_nor_reveals_an_address() {
         assert_eq!(node.post("/v1/sessions", body).await.expect(201).json()["user"], user);
     }
 }
+
+#[tokio::test]
+async fn only_those_who_may_invite_have_a_list_of_people_read() {
+    let node = Node::with_fixtures().await;
+    let read = async |text: &str| {
+        ask(
+            &node,
+            "ann",
+            "POST",
+            "/v1/invite-links/recipients",
+            json!({"text": text}),
+        )
+        .await
+    };
+    read("cy@a.test").await.problem(403, "forbidden");
+    set_policy(&node, &["ann"], &[]).await;
+    let entries = json!([
+        {"line": 2, "name": "Cy", "text": "cy@ü.test", "email": "cy@xn--tda.test"},
+        {"line": 3, "name": "", "text": "Dee", "problem": "this has no e-mail address"},
+    ]);
+    let list = read("Name;Mail\nCy;cy@ü.test\nDee;").await.expect(200).json();
+    assert_eq!(list, json!({"entries": entries, "columns": []}));
+    read("PK\u{3}\u{4}").await.problem(422, "invalid");
+}

@@ -42,6 +42,7 @@ AT_READ_NODE = (
     "POST /v1/rooms/{room}/messages/{seq}/append",
     # These write no log entry.
     "POST /v1/invite-links/preview",
+    "POST /v1/invite-links/recipients",
     "POST /v1/mail/test",
     "POST /v1/me/confirmation/begin",
     "POST /v1/me/passkeys/begin",
