@@ -96,6 +96,7 @@ pub(crate) fn summary(summary: Summary) -> Object {
         .optional("edit_mentions", std::num::NonZero::new(summary.unread.edit_mentions))
         .optional("level", summary.unread.wants_all.map(room_level))
         .optional("marked_unread", summary.unread.marked_unread.map(|seq| seq.0))
+        .optional("direct", summary.is_direct.then_some(true))
         .optional("muted", summary.unread.muted.then_some(true))
 }
 

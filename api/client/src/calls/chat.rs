@@ -1,6 +1,7 @@
 //! Calls about rooms, their members and their messages.
 
 mod checks;
+mod concerns;
 mod edits;
 mod files;
 mod members;
@@ -23,6 +24,7 @@ mod voice;
 mod writer;
 
 pub use self::checks::*;
+pub use self::concerns::*;
 pub use self::edits::*;
 pub use self::files::*;
 pub use self::members::*;

@@ -91,6 +91,9 @@ impl Notification {
         else {
             return Ok(None);
         };
+        if own.has_paused(event.at_ms)? {
+            return Ok(None);
+        }
         let room_id = ids::room_id(room.id, &self.leader.server_name);
         let mut facts = RoomFacts::new(&room_id, room.member_counts()?.0);
         let Some(actions) = Recipient::new(&own)?.actions(&event, &mut facts)? else {

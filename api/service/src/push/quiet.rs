@@ -6,7 +6,8 @@ use quorate_state_machine::chat::push::QuietHours;
 
 use crate::error::{Error, truncate_detail};
 
-pub(super) fn is_quiet(hours: &QuietHours, now: Timestamp) -> bool {
+#[doc(hidden)]
+pub fn is_quiet(hours: &QuietHours, now: Timestamp) -> bool {
     // The zone can be unknown only during an upgrade, if a node with a newer zone database accepted it.
     let zone = TimeZone::get(&hours.time_zone).unwrap_or(TimeZone::UTC);
     let time = zone.to_datetime(now);

@@ -2,6 +2,7 @@
 
 mod calls;
 mod checks;
+mod concerns;
 mod edits;
 mod files;
 mod members;
@@ -9,6 +10,7 @@ mod mentions;
 pub(super) mod messages;
 mod moderation;
 pub(super) mod name_search;
+pub(super) mod notification_preferences;
 pub(super) mod notifications;
 mod people;
 mod phones;
@@ -50,6 +52,8 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = receipts::routes(table);
     table = user_feed::routes(table);
     table = notifications::routes(table);
+    table = concerns::routes(table);
+    table = notification_preferences::routes(table);
     table = phones::routes(table);
     table = stream::routes(table);
     table = socket::routes(table);

@@ -11,6 +11,7 @@ use crate::accounts::grants::GRANTS;
 use crate::accounts::retained::{self, is_retained};
 use crate::accounts::users;
 use crate::chat::members;
+use crate::chat::push::alerts::{self, Cause};
 use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::version::{MODERATION, OPAQUE_REFUSALS, SANCTIONS};
@@ -232,6 +233,7 @@ pub(super) fn store<V: View>(
     };
     context.put(at::Invitation { room, user }, &row);
     notify(context, user, room_name, true)?;
+    alerts::raise(context, user, room, Cause::Invitation { by: context.caller.id })?;
     context.announce(Change::MemberChanged(room, user))?;
     quota::charge(context, Quota::Invitations, 1)
 }

@@ -9,9 +9,12 @@ pub mod groups;
 pub mod inbox;
 #[doc(hidden)]
 pub mod lookup;
+#[doc(hidden)]
+pub mod quotations;
 
 use crate::access::roles::RoomAccess;
 use crate::accounts::{self, blocks};
+use crate::chat::push::rule::{self, Happening};
 use crate::engine::prelude::*;
 use crate::engine::version::{SANCTIONS, THREAD_MENTIONS};
 use crate::names;
@@ -398,7 +401,7 @@ fn without_blocked<V: View + ?Sized>(
     let mut kept = Vec::new();
     for seq in seqs {
         if let Some(row) = read.unrestricted().row(at::Message { room, seq })?
-            && !blocks::is_blocked(read, row.sender, user)?
+            && rule::concern(read, user, Happening::Mention(&row))?.is_some()
         {
             kept.push(seq);
         }

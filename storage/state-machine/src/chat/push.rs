@@ -1,10 +1,11 @@
-//! Push notifications: users' devices, their push settings, and which notifications are due.
+//! Push notifications: users' devices, their push settings, and which notifications are due. Start at `rule`.
 //!
 //! Sending a message writes no notification rows. The leader follows the journal with [`FindDue`]. Before it sends
 //! notifications, it reserves (claims) them with [`ClaimDue`]. If several nodes claim the same range, only one succeeds
 //! (docs/adr/0021-notifications.md). [`ClaimIntoOutbox`] also stores those that must survive the leader.
 
 mod addresses;
+pub(crate) mod alerts;
 #[doc(hidden)]
 pub mod apps;
 #[doc(hidden)]
@@ -19,13 +20,20 @@ pub mod content;
 mod devices;
 mod due;
 mod key;
+mod keywords;
 #[doc(hidden)]
 pub mod levels;
+mod live;
+#[doc(hidden)]
+pub mod mail_reader;
 #[doc(hidden)]
 pub mod missed;
+mod notices;
 mod outbox;
 #[doc(hidden)]
 pub mod preferences;
+#[doc(hidden)]
+pub mod rule;
 mod settings;
 
 pub use self::addresses::{AddressBackfillRow, AddressRow};
@@ -36,9 +44,11 @@ pub use self::devices::{
     WebPushKeys,
 };
 pub(crate) use self::devices::{remove_of_session, remove_of_user, remove_where};
-pub use self::due::{Due, DueRange, FindDue, GetNotices, ImportedReplyRow, Notification, Reason};
-pub(crate) use self::due::{is_notifiable, mark_imported_reply};
+pub(crate) use self::due::mark_imported_reply;
+pub use self::due::{Due, DueRange, FindDue, ImportedReplyRow};
 pub use self::key::{GetPushKey, KeepPushKey, PushKey, PushKeyRow};
+pub(crate) use self::live::is_notifiable;
+pub use self::notices::{GetNotices, Notification, Reason};
 pub use self::outbox::{
     ClaimIntoOutbox, ListOutbox, OUTBOX_BATCH_MAX, OUTBOX_TTL_MS, OutboxEntry, OutboxRow, OutboxSizeRow, SettleOutbox,
 };

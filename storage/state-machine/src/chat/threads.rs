@@ -22,7 +22,9 @@ use self::unread::{Progress, unread_mentions_in};
 pub(crate) use self::unread::{followed, has_unread, unread_mentions, unread_replies};
 use crate::access::content::ContentReader;
 use crate::access::stays::History;
+use crate::chat::direct::notes;
 use crate::chat::history::StoredPage;
+use crate::chat::push::preferences::PREFERENCES;
 use crate::chat::uncounted::Uncounted;
 use crate::engine::prelude::*;
 use crate::engine::version::FOLLOWED_THREADS;
@@ -166,7 +168,8 @@ pub(crate) fn add_reply<V: View>(
     };
     if context.is_caller_absent {
         let progress = Progress::of(&context.read(), (room, thread, &row), sender, member.joined_seq)?;
-        if progress.unread > u64::from(reply.counts) {
+        let is_reminder = context.version >= PREFERENCES && notes::are_of(&context.read(), room, sender)?;
+        if is_reminder || progress.unread > u64::from(reply.counts) {
             return Ok(false);
         }
     }

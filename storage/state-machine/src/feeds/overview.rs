@@ -4,6 +4,7 @@
 use crate::access::stays::History;
 use crate::accounts::authentication::check_has_feed;
 use crate::attributes::Sketch;
+use crate::chat::push::rule;
 use crate::chat::receipts::{QUICK_COUNTS_MAX, Unread, unread};
 use crate::engine::prelude::*;
 use crate::engine::rows::MessageHead;
@@ -19,6 +20,8 @@ pub struct Summary {
     pub joined_seq: Seq,
     pub last_message: Option<Message>,
     pub unread: Unread,
+    #[doc(hidden)]
+    pub is_direct: bool,
 }
 
 /// Returns the room's summary for a user. `None` if the user is not a member or has hidden the room, or if the room
@@ -49,6 +52,7 @@ pub(crate) fn summary<V: View + ?Sized>(
     };
     let unread = unread(read, room, &tail, &member)?;
     Ok(Some(Summary {
+        is_direct: rule::is_direct(read, &row, &tail)?,
         room: read.room_entity(row, room, &history.apply_to(tail))?,
         role: member.role,
         joined_seq: member.joined_seq,

@@ -41,7 +41,9 @@ use crate::accounts::last_use::LastUsesRow;
 use crate::accounts::mail::MailboxRow;
 use crate::accounts::mail::addresses::MailAddressRow;
 use crate::accounts::mail::outbox::{MailCountRow, MailEndRow, MailRow, MailTokenRow, UnsentMailRow};
-use crate::accounts::mail::server::MailServerRow;
+use crate::accounts::mail::outcomes::{DeadAddressRow, MailOutcomeRow, RecentMailRow};
+use crate::accounts::mail::pauses::MailPauseRow;
+use crate::accounts::mail::server::{MailAccessRow, MailServerRow};
 use crate::accounts::one_time::{SignInKey as SignInKeyRow, UsedExpiryRow, UsedRow};
 use crate::accounts::password_reset::PasswordTokenRow;
 use crate::accounts::retained::RetainedNameRow;
@@ -84,6 +86,7 @@ use crate::chat::pins::PinRow;
 use crate::chat::posting::LastSentRow;
 use crate::chat::previews::LinkPreviewRow;
 use crate::chat::previews::switch::PreviewsOnRow;
+use crate::chat::push::alerts::AlertsRow;
 use crate::chat::push::apps::PushAppRow;
 use crate::chat::push::levels::ListenerRow;
 use crate::chat::push::preferences::{HasKeywordsRow, PreferencesRow};
@@ -550,6 +553,9 @@ keys! {
     /// A user who has keywords.
     #[doc(hidden)]
     HasKeywords { user: UserId } = 281, HasKeywordsRow, User;
+    /// The latest invitations and failed scheduled messages that may notify the user.
+    #[doc(hidden)]
+    Alerts { user: UserId } = 282, AlertsRow, User;
     /// A user who is notified of all messages.
     Eager { user: UserId } = 0x84, NotifyAllRow = 164, Nothing;
     /// Marks an imported thread reply, which triggers no notifications.
@@ -917,6 +923,21 @@ keys! {
     /// The mails of one day to an address, or from a user.
     #[doc(hidden)]
     MailCount { day: u64, hash: TokenHash } = 0x9d, MailCountRow = 15, Nothing;
+    /// The SMTP server's OAuth and certificate.
+    #[doc(hidden)]
+    MailAccess {} = 283, MailAccessRow, Nothing;
+    /// The pause of all mails.
+    #[doc(hidden)]
+    MailPause {} = 284, MailPauseRow, Nothing;
+    /// What has become of a recent mail.
+    #[doc(hidden)]
+    MailOutcome { user: UserId, mail: u64 } = 285, MailOutcomeRow, User;
+    /// The index by which outcomes are listed and removed.
+    #[doc(hidden)]
+    RecentMail { mail: u64 } = 286, RecentMailRow, Nothing;
+    /// Marks that the SMTP server does not know the user's address.
+    #[doc(hidden)]
+    DeadAddress { user: UserId } = 287, DeadAddressRow, User;
 
     /// The name of an object that a revision changed. The journal of changes refers to this row for objects that have
     /// no numeric id, such as records.

@@ -151,6 +151,95 @@ fn an_edit_notifies_once_and_the_level_of_a_room_replaces_that_of_the_user() {
     }
 }
 
+/// Returns a store in which ann has a device that wants all events and an old one, after the lines in `further`.
+fn expecting_invitations(further: &str) -> World {
+    let users = "create-user ann; create-user eve; create-user bob; @ann push-device old url=old";
+    let rooms: String = (0..8).map(|n| format!("@eve create-room r{n} group; ")).collect();
+    let device = "@ann RegisterForAllEvents new new None false true 0";
+    let script = format!("raise-version 7; {users}; {device}; {rooms}@bob create-room den group; {further}");
+    let mut world = World::default();
+    for (meta, envelope) in commands(&format!("{}\n---", script.replace("; ", "\n"))) {
+        world.apply(meta, &envelope).response.unwrap();
+    }
+    world
+}
+
+fn due_rooms(world: &World) -> Vec<String> {
+    let due = &find(world).unwrap().due;
+    let notices = world.query(Caller::Root, GetNotices { due }).answer.unwrap();
+    notices.into_iter().map(|notice| notice.room).collect()
+}
+
+#[test]
+fn an_inviter_notifies_of_few_rooms_a_day_and_of_each_once() {
+    let again = "@eve Invite r0 ann true; @eve Invite r0 ann false; ".repeat(20);
+    let all: String = (0..7).map(|n| format!("@eve Invite r{n} ann true; ")).collect();
+    for (lines, expected) in [
+        (format!("{again}@eve Invite r0 ann true"), "r0"),
+        (format!("{again}@bob Invite den ann true"), "den"),
+        (format!("{all}@bob Invite den ann true"), "r0 r1 r2 r3 r4 den"),
+        (format!("{all}@eve Invite r7 ann true at=86400000"), "r7"),
+        (format!("{all}@ann block eve"), ""),
+        ("@eve Invite r0 ann true; @ann put-member r0 ann".to_owned(), ""),
+        ("@eve Invite r0 ann true; @eve delete-room r0".to_owned(), ""),
+    ] {
+        assert_eq!(due_rooms(&expecting_invitations(&lines)).join(" "), expected, "{lines}");
+    }
+}
+
+#[test]
+fn an_invitation_is_claimed_once_and_waits_in_the_outbox_of_the_device_that_wants_it() {
+    let mut world = expecting_invitations("@eve Invite r0 ann true");
+    let DueRange { claimed, due, .. } = find(&world).unwrap();
+    let notices = world.query(Caller::Root, GetNotices { due: &due }).answer.unwrap();
+    assert!(notices[0].targets.iter().map(|it| &it.url).eq(["new"]));
+    let claim = root(claim_all(claimed, due[0].mark, &notices));
+    world.apply(EntryMeta::default(), &claim).response.unwrap();
+    assert!(find(&world).unwrap().due.is_empty());
+    let due: Vec<_> = outbox(&world).iter().map(OutboxEntry::due).collect();
+    assert_eq!(
+        world.query(Caller::Root, GetNotices { due: &due }).answer.unwrap(),
+        notices
+    );
+}
+
+#[test]
+fn only_a_scheduled_note_is_a_reminder_also_in_a_thread() {
+    let scheduled = |room, thread, rev| {
+        format!("@ann PutScheduled a {room} Some 0 text None None None {thread} 0 0; SendScheduled 0 {rev} 1 0 None")
+    };
+    for (lines, expected) in [
+        (
+            "@ann send direct:1:1 more; @ann send direct:1:1 reply thread=1".to_owned(),
+            "",
+        ),
+        (scheduled("direct:1:1", "None", 18), "direct:1:1"),
+        (scheduled("direct:1:1", "Some 1", 18), "direct:1:1"),
+        (scheduled("own", "None", 18), ""),
+    ] {
+        let notes = "@ann create-room own group; @ann OpenNotes; @ann send direct:1:1 note";
+        assert_eq!(
+            due_rooms(&expecting_invitations(&format!("{notes}; {lines}"))).join(" "),
+            expected,
+            "{lines}"
+        );
+    }
+}
+
+#[test]
+fn a_flood_is_searched_for_keywords_only_in_its_last_message() {
+    let wish = |n| format!("@u{n} push-level mentions\n@u{n} UpdatePreferences 0 Some 1 tea 0 None\n");
+    let wishes: String = (0..30).map(wish).collect();
+    for (messages, expected) in [(2, 60), (400, 30)] {
+        let batch = vec!["Tea"; messages].join(" | ");
+        let world = listening(
+            30,
+            &format!("raise-version 7\n{wishes}send tea teapot\nbatch tea {batch}"),
+        );
+        assert_eq!(find(&world).unwrap().due.len(), expected);
+    }
+}
+
 /// Returns the whole outbox.
 fn outbox(world: &World) -> Vec<OutboxEntry> {
     let mut all: Vec<OutboxEntry> = Vec::new();

@@ -56,6 +56,10 @@ pub struct Summary {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::MessageSeq")]
     pub marked_unread: Option<u64>,
+    /// Whether each message notifies as a direct message. That holds in a room of the kind `direct`, and in a direct chat
+    /// that a Matrix client has begun, until a third member joins.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub direct: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -80,6 +80,11 @@ impl Rules for OpenNotes {
     }
 }
 
+/// Returns whether the room is the user's notes.
+pub(crate) fn are_of<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, user: UserId) -> Result<bool, Fatal> {
+    Ok(read.row(at::Direct { one: user, two: user })? == Some(DirectRow { room }))
+}
+
 impl Idempotent for OpenNotes {
     fn to_record(answer: &DirectRoom, now_ms: u64) -> StoredResult {
         OpenDirect::to_record(answer, now_ms)

@@ -6,8 +6,8 @@ use std::ops::Range;
 
 use super::{MENTIONS_COUNTED_MAX, edited};
 use crate::access::stays::History;
-use crate::accounts::blocks;
 use crate::chat::history::search;
+use crate::chat::push::rule::{self, Happening};
 use crate::chat::receipts::ReadState;
 use crate::chat::threads::{self, Thread};
 use crate::engine::prelude::*;
@@ -72,7 +72,7 @@ impl TypedQuery for ListMentions {
         let page = merge(state, selection, find, |joined, seq, is_unread| {
             let room = joined.id;
             let row = read.within(&joined.history).require(at::Message { room, seq })?;
-            if row.sender == user || row.text.is_none() || blocks::is_blocked(read, row.sender, user)? {
+            if rule::concern(read, user, Happening::Mention(&row))?.is_none() {
                 return Ok(None);
             }
             let rev = edited::added_rev(read, room, seq, user)?.unwrap_or(row.head.created_rev);

@@ -8,6 +8,7 @@ use super::SendMessages;
 use super::scheduled::{self, Failure, SCHEDULED, ScheduledDueRow, ScheduledRow};
 use crate::access::encryption;
 use crate::accounts::grants::{GRANTS, Rest, Standing};
+use crate::chat::push::alerts::{self, Cause};
 use crate::chat::receipts;
 use crate::engine::command::Caller;
 use crate::engine::prelude::*;
@@ -139,7 +140,12 @@ fn take_step<V: View>(
         }
     }
     match context.read().row(at::User { user: key.user })? {
-        Some(_) => scheduled::replace(context, key, Some(&row))?,
+        Some(_) => {
+            scheduled::replace(context, key, Some(&row))?;
+            if row.failure.is_some() {
+                alerts::raise(context, key.user, row.room, Cause::FailedScheduled { written: row.rev })?;
+            }
+        }
         // A deleted user has no feed, and finds the failure if the deletion is undone.
         None => context.put_invisible(key, &row),
     }

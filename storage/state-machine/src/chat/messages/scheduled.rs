@@ -111,7 +111,7 @@ pub(crate) struct ScheduledRow {
     pub(super) failure: Option<Failure>,
     epoch: Epoch,
     /// The revision in which the user last wrote it.
-    pub(super) rev: Revision,
+    pub(crate) rev: Revision,
 }
 
 /// An entry in the queue of all users' messages. That of a deleted user stays until it is due.

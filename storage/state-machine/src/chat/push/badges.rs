@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::channels::{Channel, Phone};
 use super::devices::Endpoints;
+use super::rule::Recipient;
 use super::{NotifyLevel, Target, apps, check_root};
 use crate::engine::journal;
 use crate::engine::prelude::*;
@@ -99,12 +100,12 @@ impl TypedQuery for GetPhones {
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         check_root(who)?;
         let user = self.user;
-        let Some(account) = read.row(at::User { user })?.filter(UserRow::may_act) else {
+        let Some(person) = Recipient::find(read, user)? else {
             return Ok(None);
         };
         Ok(Some(UserPhones {
-            name: account.name,
-            level: read.row(at::Wishes { user })?.unwrap_or_default().settings.level,
+            level: person.level(None),
+            name: person.name,
             phones: phones(read, user, Revision(u64::MAX))?,
         }))
     }

@@ -220,7 +220,17 @@ pub(super) struct Endpoints {
 impl Endpoints {
     /// Returns the endpoints of the user's devices that existed before revision `rev`.
     pub(super) fn of<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, rev: Revision) -> Result<Self, Fatal> {
+        Self::matching(read, user, rev, |_| true)
+    }
+
+    pub(super) fn matching<V: View + ?Sized>(
+        read: &Reader<'_, V>,
+        user: UserId,
+        rev: Revision,
+        is_meant: impl Fn(&Device) -> bool,
+    ) -> Result<Self, Fatal> {
         let mut devices = of_user(read, user)?;
+        devices.retain(is_meant);
         // Of several devices with one endpoint, one that wants notifications at least once decides.
         devices.sort_by_key(|device| !device.at_least_once.0);
         let mut found = Self::default();

@@ -112,18 +112,6 @@ pub(crate) fn of_room(member: &MemberRow) -> Option<NotifyLevel> {
     }
 }
 
-/// Returns the level of the room, or else that of the user.
-pub(crate) fn effective<V: View + ?Sized>(read: &Reader<'_, V>, member: &MemberRow) -> Result<NotifyLevel, Fatal> {
-    match of_room(member) {
-        Some(level) => Ok(level),
-        None => Ok(read
-            .row(at::Wishes { user: member.user })?
-            .unwrap_or_default()
-            .settings
-            .level),
-    }
-}
-
 /// Returns the users who have chosen all messages of the room. It may include deleted users.
 pub(super) fn listeners<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<UserId>, Fatal> {
     let group = KeyGroup::of::<at::Listener>(room);

@@ -1,35 +1,41 @@
-//! Finds the unread mentions and direct messages for digests. The leader runs these queries as root, so a send stores
-//! nothing for them.
+//! Finds what a user's next digest tells of. It collects candidates, and asks the [rule](super::rule) about each. The
+//! leader runs these queries as root, so a send stores nothing for them.
 
-use super::{NotifyLevel, check_root, is_notifiable, levels};
+use std::collections::BTreeSet;
+
+use super::alerts::{self, NO_MESSAGE};
+use super::content::Content;
+use super::keywords::OwnWords;
+use super::live::{LiveMessage, Room};
+use super::rule::{Read, Recipient};
+use super::{NotifyLevel, check_root, preferences};
 use crate::access::stays::History;
-use crate::accounts::blocks;
 use crate::accounts::mail::{digests, server};
-use crate::chat::mentions::{edited, inbox};
-use crate::chat::messages::formatting::notified_text;
+use crate::chat::mentions::inbox;
 use crate::chat::receipts::ReadState;
+use crate::chat::threads;
 use crate::engine::prelude::*;
 
 /// A digest has the newest messages of each room, and ends after the room that reaches the total.
 const PER_ROOM_MAX: usize = 20;
 const MESSAGES_MAX: usize = 50;
+/// Keywords are searched in this many of a room's newest unread messages, and in this many of all the user's rooms.
+const SEARCHED_PER_ROOM_MAX: usize = 100;
+const SEARCHED_MAX: usize = 1000;
 /// A search ends after the user with whom it has examined this many users, rooms and messages.
 const CHECKS_MAX: usize = 1000;
 /// The time between two digests of a user, as a multiple of the server's `digest_after_ms`.
 const PAUSE_FACTOR: u64 = 4;
-const TEXT_CHARS_MAX: usize = 300;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Missed {
     pub room: String,
-    pub title: Option<String>,
-    pub is_direct: bool,
+    /// 0 for an invitation or a failed scheduled message.
     pub seq: Seq,
     pub thread: Option<Seq>,
-    pub sender: String,
-    /// The beginning of the text. It is empty if the user's login has not vouched for them for too long.
-    pub text: String,
     pub sent_at_ms: u64,
+    /// It has no text if the user's address may not get any.
+    pub content: Content,
 }
 
 /// Finds users whose digest is due, beginning with the user `from`.
@@ -63,6 +69,7 @@ impl TypedQuery for FindDigests {
             }
             checks += 1;
             if age_ms(mailbox.digested_at_ms) >= PAUSE_FACTOR * after_ms
+                && !preferences::of(&state.read, user)?.is_paused_at(self.wall_ms)
                 && missed(state, user, &mut checks)?
                     .iter()
                     .any(|it| age_ms(it.sent_at_ms) >= after_ms)
@@ -97,68 +104,143 @@ impl TypedQuery for GetMissed {
 }
 
 fn missed(QueryContext { read, .. }: &QueryContext<'_>, user: UserId, checks: &mut usize) -> Result<Vec<Missed>, Stop> {
-    let (setting, mut found) = (server::require(read)?, Vec::new());
+    let setting = server::require(read)?;
     if setting.server.digest_after_ms == 0 || digests::address(read, user)?.is_none() {
-        return Ok(found);
+        return Ok(Vec::new());
     }
-    let after = read.require(at::Mailbox { user })?.digested.max(setting.since);
-    let name = read.user(user)?.name;
-    let has_texts = digests::delegation(user).standing(read, 0)?.stands();
+    let Some(person) = Recipient::find(read, user)? else {
+        return Ok(Vec::new());
+    };
+    let mut digest = Digest {
+        after: read.require(at::Mailbox { user })?.digested.max(setting.since),
+        person,
+        found: Vec::new(),
+        searched: 0,
+        checks,
+    };
+    digest.add_alerts(read)?;
     for room in read.listed_rooms(user)? {
-        *checks += 1;
-        let Some((about, member)) = read.row(at::Room { room })?.zip(read.member(room, user, &name)?) else {
-            continue;
-        };
-        if levels::effective(read, &member)? == NotifyLevel::Nothing {
-            continue;
-        }
-        let (tail, history) = (read.tail(room)?, History::of_member(read, user, room)?);
-        let content = read.within(&history);
-        let is_direct = read.room_named(&about.name)?.is_some_and(|named| named.is_direct());
-        let mut seqs = inbox::unread_seqs(read, room, &tail, &member)?;
-        if is_direct {
-            let seen = ReadState::of(&tail, &member).read.max(member.joined_seq);
-            let [from, to] = [Seq(seen.0 + 1), Seq(u64::MAX)].map(|seq| at::Message { room, seq });
-            for (key, row) in content.rows(from..to, true, PER_ROOM_MAX)? {
-                let in_thread = row
-                    .thread
-                    .0
-                    .map(|thread| read.row(at::ThreadRead { room, user, thread }));
-                if in_thread.transpose()?.flatten().is_none_or(|seen| seen.seq < key.seq) {
-                    seqs.insert(key.seq);
-                }
-            }
-        }
-        for &seq in seqs.iter().skip(seqs.len().saturating_sub(PER_ROOM_MAX)) {
-            *checks += 1;
-            if let Some(row) = content.row(at::Message { room, seq })?
-                && edited::added_rev(read, room, seq, user)?.unwrap_or(row.head.created_rev) > after
-                && row.sender != user
-                && is_notifiable(read, room, seq)?
-                && !blocks::is_blocked(read, row.sender, user)?
-            {
-                let mut text = match has_texts {
-                    true => notified_text(&row).into_owned(),
-                    false => String::new(),
-                };
-                if let Some((end, _)) = text.char_indices().nth(TEXT_CHARS_MAX) {
-                    text.replace_range(end.., "…");
-                }
-                found.push(Missed {
-                    room: about.name.clone(),
-                    title: about.title.clone(),
-                    is_direct,
-                    seq,
-                    thread: row.thread.0,
-                    sender: row.sender_name,
-                    text,
-                    sent_at_ms: row.sent_at_ms,
-                });
-            }
-        }
-        if found.len() >= MESSAGES_MAX {
+        digest.add_room(read, room)?;
+        if digest.found.len() >= MESSAGES_MAX {
             break;
         }
     }
-    Ok(found)
+    let has_texts = digests::delegation(user).standing(read, 0)?.stands();
+    let without_text = |missed: Missed| Missed {
+        content: missed.content.without_text(),
+        ..missed
+    };
+    Ok(match has_texts {
+        true => digest.found,
+        false => digest.found.into_iter().map(without_text).collect(),
+    })
+}
+
+struct Digest<'a> {
+    person: Recipient,
+    /// Earlier digests have told of everything up to this revision.
+    after: Revision,
+    found: Vec<Missed>,
+    /// The number of messages that were searched for keywords.
+    searched: usize,
+    checks: &'a mut usize,
+}
+
+impl Digest<'_> {
+    /// Adds the newest alerts, and of each room only one of a kind.
+    fn add_alerts(&mut self, read: &Read<'_>) -> Result<(), Fatal> {
+        let (person, mut told) = (&self.person, Vec::new());
+        for alert in alerts::of_user(read, person.user)?.iter().rev() {
+            if alert.rev <= self.after || told.len() >= PER_ROOM_MAX {
+                break;
+            }
+            *self.checks += 1;
+            let news = person.news_of_alert(read, alert)?;
+            let Some(news) = news.filter(|news| !told.contains(&(alert.room, news.concern))) else {
+                continue;
+            };
+            told.push((alert.room, news.concern));
+            let room = alert.room(read, person.user, &person.name)?;
+            self.found.push(Missed {
+                room: room.map(|row| row.name).unwrap_or_default(),
+                seq: NO_MESSAGE,
+                thread: None,
+                sent_at_ms: news.at_ms,
+                content: alert.content(read, person.user)?,
+            });
+        }
+        self.found.reverse();
+        Ok(())
+    }
+
+    fn add_room(&mut self, read: &Read<'_>, id: RoomId) -> Result<(), Fatal> {
+        *self.checks += 1;
+        let user = self.person.user;
+        let Some((room, member)) = Room::find(read, id)?.zip(read.member(id, user, &self.person.name)?) else {
+            return Ok(());
+        };
+        if self.person.level(Some(&member)) == NotifyLevel::Nothing {
+            return Ok(());
+        }
+        for seq in self.candidates(read, &room, &member)? {
+            *self.checks += 1;
+            // Even for a user who wants all messages, a digest has only those of the level `Mentions`.
+            if let Some(said) = LiveMessage::find(read, &room, seq)?
+                && (said.call.is_none() || said.is_missed_call())
+                && let Some(news) = self.person.news(read, &room, &said)?
+                && news.concern.is_wanted_at(NotifyLevel::Mentions)
+                && news.rev > self.after
+            {
+                self.found.push(Missed {
+                    room: room.row.name.clone(),
+                    seq,
+                    thread: said.row.thread.0,
+                    sent_at_ms: said.row.sent_at_ms,
+                    content: said.content(read, id, user, news.concern)?,
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the newest unread messages that may concern the member. If they are too many, mentions go first.
+    fn candidates(&mut self, read: &Read<'_>, found: &Room, member: &MemberRow) -> Result<BTreeSet<Seq>, Fatal> {
+        let (room, tail, keywords) = (found.id, &found.tail, &self.person.keywords);
+        let (seen, mut others) = (ReadState::of(tail, member).read.max(member.joined_seq), BTreeSet::new());
+        if seen < tail.last_seq {
+            others.extend(
+                read.row(at::Call { room })?
+                    .map(|call| call.seq)
+                    .filter(|seq| *seq > seen),
+            );
+            let limit = match found.is_direct {
+                true => PER_ROOM_MAX,
+                false if keywords.is_empty() || tail.rev <= self.after => 0,
+                false => SEARCHED_PER_ROOM_MAX.min(SEARCHED_MAX.saturating_sub(self.searched)),
+            };
+            if limit > 0 {
+                let history = History::of_member(read, member.user, room)?;
+                let [from, to] = [Seq(seen.0 + 1), Seq(u64::MAX)].map(|seq| at::Message { room, seq });
+                for (key, row) in read.within(&history).rows(from..to, true, limit)? {
+                    self.searched += usize::from(!found.is_direct);
+                    *self.checks += keywords.cost(&row);
+                    others.extend((found.is_direct || keywords.occur_in(&OwnWords::of(&row))).then_some(key.seq));
+                }
+            }
+        }
+        if tail.has_threads.0 && tail.rev > self.after {
+            for (thread, unread) in threads::unread_replies(read, room, member)? {
+                *self.checks += 1;
+                let [from, to] = [Seq(0), Seq(u64::MAX)].map(|seq| at::Answer { room, thread, seq });
+                let limit = usize::try_from(unread).unwrap_or(usize::MAX).min(PER_ROOM_MAX);
+                others.extend(read.rows(from..to, true, limit)?.into_iter().map(|(key, _)| key.seq));
+            }
+        }
+        let mentions = inbox::unread_seqs(read, room, tail, member)?;
+        let all = mentions
+            .iter()
+            .rev()
+            .chain(others.iter().rev().filter(|seq| !mentions.contains(seq)));
+        Ok(all.take(PER_ROOM_MAX).copied().collect())
+    }
 }

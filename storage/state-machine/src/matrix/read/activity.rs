@@ -10,7 +10,6 @@ use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::chat::{push, receipts, threads};
 use crate::engine::prelude::*;
-use crate::entity::RoomKind;
 use crate::feeds::journal;
 use crate::ids::Position;
 use crate::lists::refusals::matrix::MatrixRefusal;
@@ -260,7 +259,7 @@ impl RoomView<'_> {
         {
             return Ok(Some(true));
         }
-        Ok(Some(read.room(room)?.kind == RoomKind::Direct))
+        Ok(Some(push::rule::is_direct(read, &read.room(room)?, &self.tail)?))
     }
 
     /// Returns whether the native rules let this event notify the caller: it is no import and no system message, its

@@ -5,6 +5,7 @@ use crate::access::event_ids::Point;
 use crate::accounts::confirmation::is_oauth_app;
 use crate::accounts::factors;
 use crate::accounts::grants::{Delegation, Grant, Kind};
+use crate::chat::push::preferences;
 use crate::engine::prelude::*;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::devices::cross_signing::{self, SigningKeys};
@@ -220,6 +221,12 @@ impl Snapshot<'_> {
             }
         }
         Ok(pushers)
+    }
+
+    /// Returns whether the caller's pause drops the notifications of an event with this wall time.
+    #[doc(hidden)]
+    pub fn has_paused(&self, at_ms: u64) -> Result<bool, Fatal> {
+        Ok(preferences::of(&self.read, self.who.id)?.is_paused_at(at_ms))
     }
 
     /// Returns a version of the caller's key backup, by default the latest.

@@ -1,6 +1,7 @@
 //! Script verbs that show what is done for a user who makes no request.
 
 use quorate_state_machine::chat::messages::scheduled::ListScheduled;
+use quorate_state_machine::chat::push::content::Text;
 use quorate_state_machine::chat::push::missed::GetMissed;
 use quorate_state_machine::{Caller, UserId};
 
@@ -14,7 +15,11 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
         "digest-texts" => {
             let answered = world.query(caller, GetMissed(UserId(word(part).parse().unwrap())));
             show::answer(&answered, |(missed, _)| {
-                vec![format!("{:?}", Vec::from_iter(missed.iter().map(|it| &it.text)))]
+                let texts = missed.iter().map(|it| match &it.content.body.text {
+                    Text::Plain(text) => text.as_str(),
+                    _ => "",
+                });
+                vec![format!("{:?}", Vec::from_iter(texts))]
             })
         }
         "unsent-messages" => show::answer(&world.query(caller, ListScheduled), |all| {
