@@ -51,6 +51,10 @@ const messages = (page) => page.locator("main .qr-messages").getByRole("listitem
 const textsOf = (page) => page.locator("main .qr-messages .qr-text").allTextContents();
 const numbers = (from, count) => Array.from({ length: count }, (_, index) => String(from + index));
 
+/** The page opens a new feed to watch the presence of a member. Typing that is reported before then can be lost. */
+const feedWatching = (page, user) =>
+  page.waitForResponse((response) => new URL(response.url()).searchParams.getAll("presence").includes(user));
+
 async function write(page, text) {
   await composer(page).fill(text);
   await composer(page).press("Enter");
@@ -79,7 +83,7 @@ test("two people on two nodes chat while the leader is killed: nothing is lost, 
   await ann.getByRole("button", { name: "Create", exact: true }).click();
   await composer(ann).waitFor();
   await bob.getByRole("searchbox").fill("tea");
-  await bob.getByRole("button", { name: "Join Tea House" }).click();
+  await Promise.all([feedWatching(ann, "bob"), bob.getByRole("button", { name: "Join Tea House" }).click()]);
   await composer(bob).waitFor();
 
   // Each user sees the other's actions.
@@ -316,10 +320,7 @@ test("markup stays text, names and links do not deceive, and the next user finds
   }
 
   const page = await signUp(t, "finn", 1);
-  // The page opens a new feed to watch the members' presence. Typing that is reported before then can be lost.
-  const feedWithPresence = page.waitForResponse((response) =>
-    new URL(response.url()).searchParams.getAll("presence").includes("<b>eve"),
-  );
+  const feedWithPresence = feedWatching(page, "<b>eve");
   await page.getByRole("searchbox").fill("attic");
   await page.getByRole("button", { name: `Join ${markup}` }).click();
   await eventually(async () => (await messages(page).count()) === texts.length, "the messages are there");

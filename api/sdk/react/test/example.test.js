@@ -85,6 +85,8 @@ describe("the example", () => {
     await checkAppearance(first, "support");
     await first.reload();
     await ask(first, "Thank you.");
+    // The composer works while the earlier messages are loading.
+    await first.locator(".qr-text", { hasText: "Is the Longjing in?" }).waitFor();
     assert.deepEqual(await first.locator(".qr-text").allTextContents(), [
       "Is the Longjing in?",
       "Yes, since Monday.",

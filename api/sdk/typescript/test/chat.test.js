@@ -312,7 +312,8 @@ test("thread replies are kept separate from the conversation", async (t) => {
   await answer;
   await annRoom.thread(1).load();
   await annRoom.thread(1).send("thanks");
-  await until(thread, () => thread.unread === 1);
+  // A watched thread also asks the node for its counts, and the answer may arrive before the reply's event.
+  await until(thread, () => thread.unread === 1 && thread.messages.length === 2);
   assert.deepEqual(texts(thread), ["answer", "thanks"]);
   assert.deepEqual(texts(bobRoom), ["question"]);
   await until(bobRoom, () => bobRoom.messages[0].replies === 2);
