@@ -33,6 +33,9 @@ pub struct ServiceOptions {
     /// The web page on which users find help.
     #[doc(hidden)]
     pub support_page: Option<String>,
+    /// Whether mails leave out the text of messages, whatever users prefer.
+    #[doc(hidden)]
+    pub mail_hides_text: bool,
     /// The attempts to sign in that one address may make per second.
     pub sign_in_rate: SignInRate,
     /// Further settings of issuers, by their `iss`.

@@ -36,6 +36,7 @@ mod scheduled;
 mod service;
 #[doc(hidden)]
 pub mod settings;
+mod show;
 mod steps;
 pub mod sync;
 #[doc(hidden)]

@@ -73,6 +73,7 @@ fn shared_settings(in_force: &InForce, keys: Option<&KeyOptions>) -> Vec<(&'stat
         ("public-url", public_url.to_owned()),
         ("support-page", digest(&service.support_page)),
         ("push-contact", digest(&accounts.push_contact)),
+        ("mail-hide-text", either(service.mail_hides_text, "on", "off")),
         ("sign-in-rate", service.sign_in_rate.per_s().to_string()),
         ("erase-within", format!("{}s", in_force.erase_within.as_secs())),
         ("keys-dir", either(keys.is_some(), "set", "unset")),

@@ -13,6 +13,7 @@ pub const GROUPS: &[&[&str]] = &[
     &["support-page"],
     &["cors-origin"],
     &["push-contact"],
+    &["mail-hide-text"],
     &["user-rate-limit", "user-rate-burst"],
     &["file-bytes-max"],
     &["file-quota"],

@@ -1,73 +1,85 @@
-//! The texts of mails. They are plain text, and no header holds a user's words.
+//! Writes mails in their reader's language. They are plain text, and no header holds a user's words.
 
 use jiff::Timestamp;
 use lettre::Message;
-use lettre::message::header::{ContentType, HeaderName, HeaderValue};
+use lettre::message::header::{ContentType, HeaderName, HeaderValue, MIME_VERSION_1_0};
 use lettre::message::{Mailbox, MessageBuilder};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_client::wire;
+use quorate_state_machine::UserId;
 use quorate_state_machine::accounts::mail::outbox::{MailRow, Purpose};
 use quorate_state_machine::accounts::mail::server::Server;
+use quorate_state_machine::chat::push::content::{Body, Event};
+use quorate_state_machine::chat::push::mail_reader::{GetMailReader, MailReader};
 use quorate_state_machine::chat::push::missed::Missed;
 
 use super::site;
+use crate::Service;
+use crate::push::{PushError, query_at_least};
+use crate::replica::Level;
+use crate::show::catalogue::{CATALOGUE, Entry, Language};
+use crate::show::line::{isolated, line, name_of};
+use crate::show::show;
 
-pub(super) fn test(server: &Server, to: &str) -> Option<Message> {
-    let text = format!(
-        "E-mail works. Links in mails lead to this page:\n\n{}/\n",
-        server.base_url
-    );
-    head(server, to, "Test mail from")?.body(text).ok()
+const TEXT_CHARS_MAX: usize = 300;
+
+/// Reads what the wording of a mail depends on. `user` is the user under whom it is stored.
+pub(super) async fn reader(service: &Service, mail: &MailRow, user: UserId) -> Result<MailReader, PushError> {
+    let other = matches!(mail.purpose, Purpose::Invitation(_)).then(|| mail.address.clone());
+    let user = Some(user);
+    let mut reader = query_at_least(&service.replica, GetMailReader { user, other }, Level::Local, None).await?;
+    reader.wants_text &= !service.settings().mail_hides_text;
+    Ok(reader)
+}
+
+pub(super) fn test(server: &Server, to: &str, language: Option<&str>) -> Option<Message> {
+    let (own, language) = (&CATALOGUE.mails, Language::of(language));
+    let text = own.test.fill(language, &[("link", &format!("{}/", server.base_url))]);
+    head(server, to, &own.test_subject, language)?.body(text).ok()
 }
 
 /// Returns `None` if the address cannot be written in a header.
-pub(super) fn write(server: &Server, mail: &MailRow, user: &str, token: &str, missed: &[Missed]) -> Option<Message> {
-    let (base, name) = (&server.base_url, one_line(user));
-    let end = i64::try_from(mail.ends_at_ms)
-        .ok()
-        .and_then(|ms| Timestamp::from_millisecond(ms).ok());
-    let until = end
-        .map(|end| format!("The link works once, until {}.", end.strftime("%Y-%m-%d %H:%M UTC")))
-        .unwrap_or_default();
-    let (subject, text) = match mail.purpose {
-        Purpose::Invitation(_) => (
-            "You are invited to",
-            format!(
-                "The user \"{name}\" invites you to a chat. Open this link to join:\n\n{base}/#invite={token}\n\n\
-                 {until}\nIf you do not want to join, ignore this mail.\n"
-            ),
-        ),
-        Purpose::Reset => (
-            "Reset your password at",
-            format!(
-                "Open this link to choose a new password for \"{name}\":\n\n{base}/#password={}:{token}\n\n\
-                 {until}\nIf you did not ask for it, ignore this mail. Your password stays as it is.\n",
-                utf8_percent_encode(user, NON_ALPHANUMERIC)
-            ),
-        ),
+pub(super) fn write(
+    server: &Server,
+    mail: &MailRow,
+    (user, reader): (&str, &MailReader),
+    token: &str,
+    missed: &[Missed],
+) -> Option<Message> {
+    let (own, language) = (&CATALOGUE.mails, Language::of(reader.language.as_deref()));
+    let (subject, text, fragment) = match mail.purpose {
+        Purpose::Invitation(_) => (&own.invitation_subject, &own.invitation, format!("#invite={token}")),
+        Purpose::Reset => {
+            let user = utf8_percent_encode(user, NON_ALPHANUMERIC);
+            (&own.reset_subject, &own.reset, format!("#password={user}:{token}"))
+        }
         Purpose::Confirmation => (
-            "Confirm your address at",
-            format!(
-                "Open this link to use this address for the account \"{name}\":\n\n{base}/#confirm-email={token}\n\n\
-                 {until}\nIf that is not your account, ignore this mail.\n"
-            ),
+            &own.confirmation_subject,
+            &own.confirmation,
+            format!("#confirm-email={token}"),
         ),
-        Purpose::AddressChanged => (
-            "Your address has changed at",
-            format!(
-                "The account \"{name}\" no longer uses this address.\n\
-                 If you did not expect that, tell an admin of this chat at once:\n\n{base}/\n"
-            ),
-        ),
-        Purpose::Digest => (
-            "Unread messages at",
-            format!(
-                "You have unread mentions or direct messages.\n\n{}Stop these mails:\n{base}/#unsubscribe={token}\n",
-                missed.iter().map(|message| quote(base, message)).collect::<String>()
-            ),
-        ),
+        Purpose::AddressChanged => (&own.address_changed_subject, &own.address_changed, String::new()),
+        Purpose::Digest => (&own.digest_subject, &own.digest, format!("#unsubscribe={token}")),
     };
-    let mut builder = head(server, &mail.address, subject)?;
+    // A mail about an account names it as its owner signs in.
+    let name = match (mail.purpose, &reader.user) {
+        (Purpose::Invitation(_), Some(inviter)) => name_of(inviter),
+        _ => line(user, usize::MAX),
+    };
+    let end = i64::try_from(mail.ends_at_ms).ok();
+    let end = end.and_then(|ms| Timestamp::from_millisecond(ms).ok());
+    let end = end.map(|end| end.strftime("%Y-%m-%d %H:%M UTC").to_string());
+    let until = end.map(|end| own.link_ends.fill(language, &[("time", &end)]));
+    let base = &server.base_url;
+    let entries = missed.iter().map(|it| entry(base, it, reader.wants_text, language));
+    let values: [(&str, &str); 4] = [
+        // A name must not end the quotation marks around it.
+        ("name", &isolated(&name.replace(['"', '“', '”', '＂'], "'"))),
+        ("link", &format!("{base}/{fragment}")),
+        ("until", &until.unwrap_or_default()),
+        ("entries", &entries.collect::<String>()),
+    ];
+    let mut builder = head(server, &mail.address, subject, language)?;
     if mail.purpose == Purpose::Digest {
         // RFC 8058.
         let path = wire::UNSUBSCRIBE.path.replace("{token}", token);
@@ -75,18 +87,20 @@ pub(super) fn write(server: &Server, mail: &MailRow, user: &str, token: &str, mi
             .raw_header(header("List-Unsubscribe", &format!("<{base}{path}>")))
             .raw_header(header("List-Unsubscribe-Post", "List-Unsubscribe=One-Click"));
     }
-    builder.body(text).ok()
+    builder.body(text.fill(language, &values)).ok()
 }
 
-fn head(server: &Server, to: &str, subject: &str) -> Option<MessageBuilder> {
+fn head(server: &Server, to: &str, subject: &Entry, language: Language) -> Option<MessageBuilder> {
     let from: Mailbox = server.from.parse().ok()?;
     let id = format!("<{:032x}@{}>", rand::random::<u128>(), from.email.domain());
     let builder = Message::builder()
         .from(from)
         .to(Mailbox::new(None, to.parse().ok()?))
-        .subject(format!("{subject} {}", site(server)))
+        .subject(subject.fill(language, &[("site", &site(server))]))
         .message_id(Some(id))
+        .header(MIME_VERSION_1_0)
         .raw_header(header("Auto-Submitted", "auto-generated"))
+        .raw_header(header("Content-Language", language.tag()))
         .header(ContentType::TEXT_PLAIN);
     Some(builder)
 }
@@ -95,30 +109,31 @@ fn header(name: &'static str, value: &str) -> HeaderValue {
     HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned())
 }
 
-fn quote(base: &str, message: &Missed) -> String {
-    let destination = match message.is_direct {
-        true => "to you".to_owned(),
-        false => format!("in {}", one_line(message.title.as_ref().unwrap_or(&message.room))),
+/// Writes one entry of a digest. Each line begins with our own words or with `>`, so a user cannot imitate one.
+fn entry(base: &str, missed: &Missed, wants_text: bool, language: Language) -> String {
+    let own = &CATALOGUE.mails;
+    let content = match wants_text {
+        true => missed.content.clone(),
+        false => missed.content.clone().without_text(),
     };
-    let text = match message.text.is_empty() {
-        true => "(Open the message to see it.)".to_owned(),
-        false => format!("> {}", one_line(&message.text)),
+    let shown = show(&content, TEXT_CHARS_MAX);
+    let in_room = || {
+        let thread = missed.thread.map(|seq| format!("/{}", seq.0)).unwrap_or_default();
+        let room = utf8_percent_encode(&missed.room, NON_ALPHANUMERIC);
+        format!("room/{room}{thread}?at={}", missed.seq.0)
     };
-    let thread = message.thread.map(|seq| format!("/{}", seq.0)).unwrap_or_default();
-    let (sender, room) = (
-        one_line(&message.sender),
-        utf8_percent_encode(&message.room, NON_ALPHANUMERIC),
-    );
-    format!(
-        "{sender} {destination}:\n{text}\n{base}/#/room/{room}{thread}?at={}\n\n",
-        message.seq.0
-    )
-}
-
-/// Keeps a user's text from beginning a line of its own, and from reversing the text around it.
-fn one_line(text: &str) -> String {
-    text.replace(
-        |sign: char| sign.is_control() || matches!(sign, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}'),
-        " ",
-    )
+    let (heading, route) = match content.event {
+        Event::Invitation => (&own.invitation_heading, String::new()),
+        Event::FailedScheduled => (&own.failed_scheduled_heading, "scheduled".to_owned()),
+        Event::Reminder => (&own.reminder_heading, in_room()),
+        _ if shown.sender.is_some() => (&own.message_in_room, in_room()),
+        _ => (&own.direct_message, in_room()),
+    };
+    let (sender, title) = (isolated(&shown.sender.unwrap_or_default()), isolated(&shown.title));
+    let heading = heading.fill(language, &[("sender", &sender), ("title", &title)]);
+    let text = match content.event {
+        Event::Message | Event::Reminder if *content.body == Body::default() => own.without_text.get(language),
+        _ => format!("> {}", shown.text),
+    };
+    format!("{heading}\n{text}\n{base}/#/{route}\n\n")
 }

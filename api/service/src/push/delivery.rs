@@ -8,11 +8,8 @@ use std::time::Duration;
 
 use http::{HeaderMap, HeaderValue, header};
 use jiff::Timestamp;
-use quorate_client::wire;
 use quorate_state_machine::chat::push::channels::Channel;
-use quorate_state_machine::chat::push::{
-    ForgetDevice, GetNotices, Notification, OUTBOX_TTL_MS, OutboxEntry, Reason, Target,
-};
+use quorate_state_machine::chat::push::{ForgetDevice, GetNotices, Notification, OUTBOX_TTL_MS, OutboxEntry, Target};
 use reqwest::Url;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -20,7 +17,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::answer::{Answer, Verdict};
 use super::outbox::Lease;
 use super::queues::Ticket;
-use super::{LOG_TARGET, Push, PushError, feeds, phones, propose, query, quiet, web_push};
+use super::{LOG_TARGET, Push, PushError, feeds, payload, phones, propose, query, quiet, web_push};
 use crate::metrics::GaugeGuard;
 use crate::outgoing::signature::Signer;
 use crate::replica::Level;
@@ -229,11 +226,11 @@ impl Delivery {
 
     /// Sends the notification to a browser or a web hook.
     async fn post(&self) -> Result<Answer, PushError> {
-        let notification = match self.stops_ringing {
-            true => stop_payload(&self.notice),
-            false => payload(&self.notice),
-        };
-        let json = serde_json::to_vec(&notification).expect("a notification has only strings and numbers");
+        let mut notification = payload::of(&self.notice);
+        if self.stops_ringing {
+            notification = payload::stopped(notification, self.notice.content.language.as_deref());
+        }
+        let json = payload::to_json(&notification);
         let (headers, body) = match (&self.target.keys, &self.channel) {
             (Some(keys), _) => web_push::vapid(&self.push)
                 .await?
@@ -283,38 +280,4 @@ fn channel_of(notice: &Notification, target: &Target) -> Channel {
 fn without_targets(mut notice: Notification) -> Notification {
     (notice.targets, notice.at_least_once, notice.channels) = (Vec::new(), Vec::new(), Vec::new());
     notice
-}
-
-/// The text is for receivers that do not know `stop_ringing`.
-pub(super) fn stop_payload(ringing: &Notification) -> wire::Notification {
-    let ringing = payload(ringing);
-    wire::Notification {
-        id: format!("{}-stop", ringing.id),
-        text: "The call is no longer ringing".to_owned(),
-        call: false,
-        stop_ringing: true,
-        ..ringing
-    }
-}
-
-pub(super) fn payload(notice: &Notification) -> wire::Notification {
-    let (mark, notice) = (notice.due.mark, notice.clone());
-    wire::Notification {
-        id: format!("{}-{}-{}", mark.rev, mark.seq, mark.user),
-        user: notice.user,
-        room: notice.room,
-        title: notice.title,
-        seq: mark.seq.0,
-        thread: notice.thread.map(|thread| thread.0),
-        sender: notice.sender,
-        text: notice.text,
-        file: notice.file,
-        call: notice.is_ringing,
-        stop_ringing: false,
-        reason: match notice.reason {
-            Reason::Mention => wire::NotificationReason::Mention,
-            Reason::Direct => wire::NotificationReason::Direct,
-            Reason::Message => wire::NotificationReason::Message,
-        },
-    }
 }

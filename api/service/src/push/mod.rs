@@ -10,6 +10,7 @@ mod failures;
 pub mod feeds;
 pub mod gateway;
 pub(crate) mod outbox;
+mod payload;
 #[doc(hidden)]
 pub mod phones;
 mod queues;

@@ -19,6 +19,7 @@ pub struct Settings {
     pub cors_origins: Vec<String>,
     pub public_url: Option<String>,
     pub support_page: Option<String>,
+    pub mail_hides_text: bool,
     pub turn: TurnServers,
     /// Only the limits on files and on the rate of users change.
     pub limits: Limits,
@@ -33,6 +34,7 @@ impl Settings {
             cors_origins: accounts.cors_origins.clone(),
             public_url: options.public_url.clone(),
             support_page: options.support_page.clone(),
+            mail_hides_text: options.mail_hides_text,
             turn: options.turn.clone(),
             limits: limits.clone(),
             issuers,

@@ -136,7 +136,7 @@ async fn only_messages_that_no_feed_delivered_are_notified() {
     let first = hook.got.lock().unwrap()[0].1.clone();
     let expected = json!({
         "id": first["id"].as_str().unwrap(), "user": "bob", "room": "tea", "title": "Tea", "seq": 1, "sender": "root",
-        "text": "while open", "reason": "mention",
+        "text": "while open", "reason": "mention", "shown": {"title": "Tea", "sender": "root", "text": "while open"},
     });
     assert_eq!(first, expected);
 }

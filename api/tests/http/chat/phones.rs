@@ -92,6 +92,30 @@ async fn a_phone_gets_its_badge_and_a_url_gets_its_signature() {
 }
 
 #[tokio::test]
+async fn a_phone_shows_words_and_its_app_reads_the_source() {
+    let (node, _, requests) = start().await;
+    register(&node, "a", json!({"phone": {"app": "ios", "token": "ab12"}})).await;
+    for (user, name) in [("ann", "Ann Lee"), ("bob", "Bob Ray")] {
+        let path = format!("/v1/users/{user}");
+        ask(&node, "root", "PATCH", &path, json!({"display_name": name}))
+            .await
+            .expect(200);
+    }
+    let message = json!({"text": "**Tea**,\n@ann?", "mentions": ["ann"], "attributes": {"format": "markdown"}});
+    ask(&node, "bob", "POST", "/v1/rooms/tea/messages", message)
+        .await
+        .expect(201);
+    until_counted(&node, "sent", 1).await;
+    let payload: Value = requests.lock().unwrap()["/3/device/ab12"].1.parse().unwrap();
+    assert_eq!(
+        payload["aps"]["alert"],
+        json!({"title": "Tea", "body": "Bob Ray: Tea, @Ann Lee?"})
+    );
+    assert_eq!(payload["quorate"]["sender"], "bob");
+    assert_eq!(payload["quorate"]["text"], "**Tea**,\n@ann?");
+}
+
+#[tokio::test]
 async fn a_dead_token_is_removed_only_after_the_settings_have_worked() {
     let (node, ..) = start().await;
     register(&node, "a", json!({"phone": {"app": "ios", "token": "dead"}})).await;

@@ -250,6 +250,7 @@ impl<'a> SharedTopics<'a> {
             let invalid = || InvalidConfig("support-page: expected a URL such as https://example.org/help".to_owned());
             options.support_page = Some(page.ok_or_else(invalid)?.into());
         }
+        options.mail_hides_text = self.web.mail_hide_text.unwrap_or(options.mail_hides_text);
         let tables = self.accounts.issuer.as_deref().unwrap_or_default();
         for (issuer, more) in issuers::parse(tables)? {
             options.issuers.insert(issuer.issuer, more);

@@ -43,6 +43,10 @@ pub struct PushTarget {
     /// notification is never sent twice, but can be lost.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub at_least_once: bool,
+    /// Whether the device also gets notifications without a message: of an invitation, and of a scheduled message that
+    /// failed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all_events: bool,
 }
 
 secret_debug!(PushTarget);
@@ -56,6 +60,7 @@ impl PushTarget {
             secret: None,
             exclusive: false,
             at_least_once: false,
+            all_events: false,
         }
     }
 
@@ -67,6 +72,7 @@ impl PushTarget {
             secret: None,
             exclusive: false,
             at_least_once: false,
+            all_events: false,
         }
     }
 
@@ -78,6 +84,7 @@ impl PushTarget {
             secret: None,
             exclusive: false,
             at_least_once: false,
+            all_events: false,
         }
     }
 }
@@ -141,6 +148,9 @@ pub struct PushDevice {
     /// Whether the requests to this web hook are signed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub signed: bool,
+    /// Whether the device also gets notifications without a message.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all_events: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -215,6 +225,32 @@ pub struct Notification {
     /// Whether this only says that the call with this `room` and `seq` no longer rings for the user.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stop_ringing: bool,
+    /// What has happened, unless it is a message or a ringing call: `missed_call`, `reminder`, `invitation` or
+    /// `scheduled_failed`. Later releases may add values. The last two have no message, and their `seq` is 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub event: Option<String>,
+    /// What to show to the user. Earlier releases do not send it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shown: Option<ShownNotification>,
+}
+
+/// A notification in words for its reader: with display names, without Markdown's signs, and in their language. Each
+/// part is one line of plain text.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ShownNotification {
+    /// What the reader calls the room. In a direct chat, it is the other person's name.
+    pub title: String,
+    /// The sender, unless `title` or `text` names them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sender: Option<String>,
+    pub text: String,
+}
+
+impl ShownNotification {
+    pub fn new(title: String, sender: Option<String>, text: String) -> Self {
+        Self { title, sender, text }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -44,6 +44,14 @@ class CheckRequest(TypedDict):
     messages: list[CheckedMessage]
 
 
+class ShownNotification(TypedDict):
+    """A notification in words: with display names, without Markdown's signs, and in the user's language."""
+
+    title: str
+    sender: NotRequired[str]
+    text: str
+
+
 class Notification(TypedDict):
     """What a node posts to a device's URL."""
 
@@ -58,6 +66,8 @@ class Notification(TypedDict):
     file: NotRequired[str]
     reason: Literal["mention", "direct", "message"]
     call: NotRequired[bool]
+    event: NotRequired[str]
+    shown: NotRequired[ShownNotification]
 
 
 def verify_webhook(

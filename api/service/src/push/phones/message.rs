@@ -6,12 +6,14 @@ use quorate_client::wire::{Notification, NotificationReason};
 use quorate_state_machine::chat::calls::RING_MS;
 use serde_json::{Value, json};
 
+use crate::push::payload;
 use crate::push::web_push::TTL_S;
+use crate::show::line::isolated;
 
 /// Both services refuse a larger payload.
 const BYTES_MAX: usize = 4096;
-/// The lengths to which texts are cut, one after the other, until the payload fits. Names alone always fit.
-const CHARS_TRIED: [usize; 6] = [usize::MAX, 150, 100, 50, 20, 0];
+/// If an Android app has no channel with this id, Firebase takes the default channel of the app's manifest.
+const ANDROID_CHANNEL: &str = "messages";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum PushType {
@@ -28,7 +30,6 @@ pub(super) struct Message {
     pub(super) collapse_id: String,
     pub(super) sent_at_ms: u64,
     pub(super) badge: Option<u64>,
-    pub(super) hide_text: bool,
 }
 
 impl Message {
@@ -38,7 +39,6 @@ impl Message {
             collapse_id: "test".to_owned(),
             sent_at_ms: 0,
             badge: None,
-            hide_text: false,
         }
     }
 
@@ -48,7 +48,6 @@ impl Message {
             collapse_id: "badge".to_owned(),
             sent_at_ms: 0,
             badge: Some(count),
-            hide_text: false,
         }
     }
 
@@ -73,7 +72,9 @@ impl Message {
 
     /// Only a badge has a `collapse_key`, because Firebase keeps only four of them for a phone that is offline.
     pub(super) fn for_firebase(&self, token: &str, now_s: i64) -> String {
-        let priority = if self.is_urgent() { "HIGH" } else { "NORMAL" };
+        // A sleeping phone gets only the high priority. Android lowers it for an app whose pushes show nothing.
+        let is_silent = self.is_only_badge() || self.stops_ringing();
+        let priority = if is_silent { "NORMAL" } else { "HIGH" };
         let push_type = if self.stops_ringing() {
             PushType::Background
         } else {
@@ -100,7 +101,8 @@ impl Message {
                 fields["apns"]["payload"]["aps"]["alert"] = message.alert();
             } else if !message.stops_ringing() {
                 fields["notification"] = message.alert();
-                fields["android"]["notification"] = json!({"tag": message.collapse_id, "sound": "default"});
+                fields["android"]["notification"] =
+                    json!({"tag": message.collapse_id, "sound": "default", "channel_id": ANDROID_CHANNEL});
             }
             json!({"message": fields})
         })
@@ -135,45 +137,28 @@ impl Message {
     }
 
     fn fitted(&self, build: impl Fn(&Self) -> Value) -> String {
-        let mut body = String::new();
-        for chars_max in CHARS_TRIED {
-            body = build(&self.shortened(chars_max)).to_string();
-            if body.len() <= BYTES_MAX {
-                break;
-            }
-        }
-        body
-    }
-
-    fn shortened(&self, chars_max: usize) -> Self {
-        let mut message = self.clone();
-        if let Some(Notification { text, title, file, .. }) = &mut message.notification {
-            if self.hide_text {
-                (*text, *title, *file) = (String::new(), None, None);
-            }
-            for text in [Some(text), title.as_mut(), file.as_mut()].into_iter().flatten() {
-                if let Some((end, _)) = text.char_indices().nth(chars_max) {
-                    text.replace_range(end.., "…");
-                }
-            }
-        }
-        message
+        let Some(whole) = &self.notification else {
+            return build(self).to_string();
+        };
+        payload::fitted(whole, BYTES_MAX, |shortened| {
+            let notification = Some(shortened);
+            build(&Self {
+                notification,
+                ..self.clone()
+            })
+            .to_string()
+        })
     }
 
     fn alert(&self) -> Value {
-        let Some(it) = &self.notification else {
+        let Some(shown) = self.notification.as_ref().and_then(|it| it.shown.as_ref()) else {
             return json!({"title": "Quorate", "body": "This is a test."});
         };
-        let text = match (it.text.as_str(), it.file.as_deref().unwrap_or_default()) {
-            ("", _) if it.call => "Call",
-            ("", "") => "New message",
-            ("", file) => file,
-            (text, _) => text,
+        let body = match &shown.sender {
+            Some(sender) => format!("{}: {}", isolated(sender), isolated(&shown.text)),
+            None => shown.text.clone(),
         };
-        match it.reason {
-            NotificationReason::Direct => json!({"title": it.sender, "body": text}),
-            _ => json!({"title": it.title.as_ref().unwrap_or(&it.room), "body": format!("{}: {text}", it.sender)}),
-        }
+        json!({"title": shown.title, "body": body})
     }
 
     /// Returns Apple's instructions for the phone, without the alert.
@@ -209,7 +194,7 @@ impl Message {
 
     fn is_urgent(&self) -> bool {
         match &self.notification {
-            // Both services reserve the high priority for what the user sees.
+            // Apple reserves the high priority for what the user sees.
             Some(it) if it.stop_ringing => false,
             Some(it) => it.call || it.reason != NotificationReason::Message,
             None => !self.is_only_badge(),
@@ -232,7 +217,7 @@ mod tests {
     fn message(name: &str, text: &str, call: bool) -> Message {
         let notification = json!({
             "id": "1-2-3", "user": name, "room": name, "sender": name, "seq": 2, "reason": "message", "call": call,
-            "title": text, "text": text, "file": text,
+            "title": text, "text": text, "file": text, "shown": {"title": text, "sender": text, "text": text},
         });
         Message {
             notification: serde_json::from_value(notification).unwrap(),
@@ -283,12 +268,10 @@ mod tests {
     }
 
     #[test]
-    fn hidden_text_is_nowhere() {
-        let mut message = message("ada", "oolong", false);
-        for hide_text in [false, true] {
-            message.hide_text = hide_text;
-            assert_eq!(bodies(&message).map(|body| body.contains("oolong")), [!hide_text; 2]);
-        }
+    fn any_message_wakes_android_and_names_its_channel() {
+        let sent: Value = message("ada", "Tea", false).for_firebase("t", 0).parse().unwrap();
+        assert_eq!(sent["message"]["android"]["priority"], "HIGH");
+        assert_eq!(sent["message"]["android"]["notification"]["channel_id"], "messages");
     }
 
     #[test]

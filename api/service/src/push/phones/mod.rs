@@ -8,7 +8,7 @@ mod bad_tokens;
 pub(crate) mod badges;
 pub mod credentials;
 mod message;
-mod sign_in;
+pub(crate) mod sign_in;
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
@@ -19,6 +19,7 @@ use std::time::Instant;
 use http::{HeaderMap, HeaderValue, header};
 use jiff::Timestamp;
 use quick_cache::sync::Cache;
+use quorate_client::wire;
 use quorate_state_machine::chat::push::Notification;
 use quorate_state_machine::chat::push::apps::{APPS_MAX, GetPushApp, PushAppRow, PushService};
 use quorate_state_machine::chat::push::channels::Phone;
@@ -29,7 +30,7 @@ use self::bad_tokens::BadTokens;
 use self::message::{Message, PushType};
 use self::sign_in::SignIn;
 use super::answer::{Answer, Verdict};
-use super::{Push, PushError, STORE_TIMEOUT, delivery, query};
+use super::{Push, PushError, STORE_TIMEOUT, payload, query};
 use crate::outgoing::{LastingConnection, Outgoing};
 use crate::replica::{Level, ReadOptions};
 
@@ -48,11 +49,13 @@ pub(super) async fn notify(push: &Push, phone: &Phone, notice: &Notification) ->
     };
     let badge = badge(push, &notice.user).await;
     let message = Message {
-        notification: Some(delivery::payload(notice)),
-        collapse_id: format!("{}-{}", notice.due.room.0, notice.due.mark.seq),
+        notification: Some(app.payload(notice)),
+        collapse_id: match notice.due.mark.seq.0 {
+            0 => format!("{}-0-{}", notice.due.room.0, notice.due.mark.rev),
+            seq => format!("{}-{seq}", notice.due.room.0),
+        },
         sent_at_ms: notice.sent_at_ms,
         badge,
-        hide_text: app.row.settings.hide_text,
     };
     let user = notice.due.mark.user;
     if notice.is_ringing
@@ -74,11 +77,13 @@ pub(super) async fn notify(push: &Push, phone: &Phone, notice: &Notification) ->
 pub(super) async fn stop_ringing(push: &Push, phone: &Phone, ringing: &Notification) -> Result<Answer, PushError> {
     let app = app_of(push, phone).await?;
     let message = Message {
-        notification: Some(delivery::stop_payload(ringing)),
+        notification: Some(payload::stopped(
+            app.payload(ringing),
+            ringing.content.language.as_deref(),
+        )),
         collapse_id: format!("{}-{}-stop", ringing.due.room.0, ringing.due.mark.seq),
         sent_at_ms: ringing.sent_at_ms,
         badge: None,
-        hide_text: app.row.settings.hide_text,
     };
     let user = ringing.due.mark.user;
     Ok(app
@@ -199,6 +204,13 @@ struct SentBadge {
 }
 
 impl App {
+    fn payload(&self, notice: &Notification) -> wire::Notification {
+        match self.row.settings.hide_text {
+            true => payload::without_text(notice),
+            false => payload::of(notice),
+        }
+    }
+
     fn shown_badge(&self, push: &Push, phone: &Phone) -> Option<u64> {
         let shown = self.accepted.get(&self.hasher.hash_one(phone.token.as_str()))?;
         let is_current = shown.term == push.replica.status().term && shown.registered_at_ms == phone.registered_at_ms;

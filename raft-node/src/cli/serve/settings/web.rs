@@ -52,4 +52,9 @@ pub(crate) struct WebSettings {
     )]
     #[arg(long, env = "QUORATE_PUSH_CONTACT", value_name = "URL")]
     pub(crate) push_contact: Option<String>,
+    /// Leave the text of messages and the names of their files out of all mails. A digest then says only who has written
+    /// in which room [default: false]
+    #[arg(long, env = "QUORATE_MAIL_HIDE_TEXT", value_name = "BOOL", num_args = 0..=1, require_equals = true,
+          default_missing_value = "true")]
+    pub(crate) mail_hide_text: Option<bool>,
 }

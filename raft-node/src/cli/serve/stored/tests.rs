@@ -58,6 +58,7 @@ fn every_setting_changes_what_is_in_force() {
         "support-page=https://a.test/help",
         "cors-origin=https://b.test,https://c.test",
         "push-contact=mailto:ops@a.test",
+        "mail-hide-text=true",
         "user-rate-limit=5",
         "user-rate-burst=6",
         "file-bytes-max=7",

@@ -140,7 +140,17 @@ impl Content {
 
     /// Leaves out the text and the names of the files.
     pub fn without_text(mut self) -> Self {
-        self.body = Arc::default();
+        if !matches!(self.body.text, Text::Call { .. }) {
+            self.body = Arc::default();
+        }
+        self
+    }
+
+    /// Leaves out the room's title and its members.
+    pub fn without_place(mut self) -> Self {
+        if matches!(self.place, Place::Named(_) | Place::People(..)) {
+            self.place = Place::Unnamed;
+        }
         self
     }
 

@@ -75,7 +75,7 @@ async fn both_services_and_a_signed_url_get_each_kind_of_message() {
     assert_eq!(android[0].body["notification"], alert);
     for (index, for_apple, for_google, ttl_s) in [
         (0, "10", "HIGH", 86_400),
-        (1, "5", "NORMAL", 86_400),
+        (1, "5", "HIGH", 86_400),
         (3, "10", "HIGH", 45),
     ] {
         let (headers, options) = (&ios[index].headers, &android[index].body["android"]);
