@@ -153,8 +153,13 @@ impl Lines {
         let [type_, text, url, own_fields] = fields(block, ["type", "text", "url", "fields"]);
         let [alt_text, image_url, children, accessory] =
             fields(block, ["alt_text", "image_url", "elements", "accessory"]);
-        if let Some("rich_text_section" | "rich_text_quote" | "rich_text_preformatted") = string(type_).as_deref() {
-            let line = elements(children).map(|piece| self.rich_text(piece)).collect();
+        let line = match string(type_).as_deref() {
+            Some("rich_text_section") => Some(self.rich_line(children)),
+            // A quotation calls nobody.
+            Some("rich_text_quote" | "rich_text_preformatted") => Some(Self::default().rich_line(children)),
+            _ => None,
+        };
+        if let Some(line) = line {
             return self.push(line);
         }
         if is_verbatim(type_) {
@@ -235,6 +240,10 @@ impl Lines {
             },
             _ => String::new(),
         }
+    }
+
+    fn rich_line(&mut self, pieces: JsonSlice<'_>) -> String {
+        elements(pieces).map(|piece| self.rich_text(piece)).collect()
     }
 
     /// Returns the text of one rich text element. Rich text has no markup.
@@ -390,6 +399,23 @@ mod tests {
             let (text, mentioned) = message_of(payload.to_string().as_bytes()).unwrap();
             assert_eq!((text.as_str(), mentioned.whole_room), (plain, whole_room));
             assert_eq!(mentioned.users, users);
+        }
+    }
+
+    #[test]
+    fn a_quotation_calls_nobody() {
+        let pieces = json!([{"type": "user", "user_id": "ann"}, {"type": "broadcast", "range": "here"}]);
+        let rich = |kind: &str| json!({"text": "<@ben>", "blocks": [{"type": kind, "elements": pieces}]});
+        for payload in [
+            json!({"text": "> <!channel> <@ann>\n<@ben>"}),
+            json!({"text": "&gt;<!channel>\n<@ben> `<@ann>`\n```\n<!here>\n```"}),
+            json!({"text": "<@ben>\n&gt;&gt;&gt; closed\n<!channel>"}),
+            rich("rich_text_quote"),
+            rich("rich_text_preformatted"),
+        ] {
+            let (text, mentioned) = message_of(payload.to_string().as_bytes()).unwrap();
+            assert_eq!((mentioned.whole_room, mentioned.users), (false, vec!["ben".to_owned()]));
+            assert!(text.contains("@channel") || text.contains("@here"), "{text}");
         }
     }
 

@@ -2,6 +2,7 @@
 
 use quorate_client::Client;
 use quorate_client::wire::{Attributes, Message};
+use quorate_state_machine::chat::mentions::quotations::own_words;
 use serde_json::json;
 
 use crate::pagination;
@@ -82,7 +83,8 @@ pub(super) async fn resolve(
 
 /// Warns that a name in the text mentions nobody. Returns whether the text has one.
 pub(super) fn warn_of_name(text: &str, output: &Output) -> bool {
-    let Some(name) = first_name_in(text) else { return false };
+    let own = own_words(text);
+    let Some(name) = first_name_in(&own) else { return false };
     output.warn(
         "not_notified",
         &format!("@{name} in the text is no mention: see --notify in the help"),

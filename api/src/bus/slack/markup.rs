@@ -1,6 +1,7 @@
 //! Converts the markup in Slack's texts to plain text, and collects whom they mention.
 
 use quorate_state_machine::chat::mentions::MENTIONS_MAX;
+use quorate_state_machine::chat::mentions::quotations::own_words;
 
 /// Whom a payload mentions. The names are not checked yet.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -12,7 +13,19 @@ pub(crate) struct Mentioned {
 
 impl Mentioned {
     /// Converts links, mentions and dates in angle brackets, and unescapes `<`, `>` and `&`. Other markup is kept.
+    /// A name in a quotation or in code stays in the text, and mentions nobody.
     pub(super) fn convert(&mut self, text: &str) -> String {
+        if text.contains("<@") || text.contains("<!") {
+            // Programs escape the sign of a quotation like any other `>`. Three signs quote all that follows.
+            let marked = format!("\n{text}")
+                .replace("\n&gt;&gt;&gt;", "\n>>>")
+                .replace("\n&gt;", "\n>");
+            self.convert_all(&own_words(marked.split("\n>>>").next().unwrap_or_default()));
+        }
+        Self::default().convert_all(text)
+    }
+
+    fn convert_all(&mut self, text: &str) -> String {
         let mut parts = text.split('<');
         let mut plain = parts.next().unwrap_or_default().to_owned();
         for part in parts {

@@ -119,6 +119,33 @@ pub(crate) fn sanitize(mut html: &str) -> String {
     safe
 }
 
+/// Returns a client's HTML without its quotations and its code, or `None` if it has neither.
+pub(crate) fn without_quotations(mut html: &str) -> Option<String> {
+    // `depth` counts the open quotations and pieces of code.
+    let (mut own, mut depth, mut has_any) = (String::new(), 0_usize, false);
+    while let Some((text, rest)) = html.split_once('<') {
+        let (tag, after) = match rest.starts_with(|c: char| c.is_ascii_alphabetic() || c == '/') {
+            true => match Tag::read(rest) {
+                Some((tag, after)) => (Some(tag), after),
+                None => break,
+            },
+            false => (None, rest),
+        };
+        match tag.filter(|tag| tag.is_one_of("mx-reply blockquote pre code")) {
+            Some(tag) => {
+                own.extend([if depth == 0 { text } else { "" }, " "]);
+                depth = if tag.is_end { depth.saturating_sub(1) } else { depth + 1 };
+                has_any = true;
+            }
+            None if depth == 0 => own.push_str(&html[..html.len() - after.len()]),
+            None => {}
+        }
+        html = after;
+    }
+    own.push_str(if depth == 0 { html } else { "" });
+    has_any.then_some(own)
+}
+
 /// Returns the text of sanitised HTML, with a placeholder for each spoiler.
 pub(crate) fn without_spoilers(safe: &str) -> String {
     // `hidden` counts the open elements from the outermost spoiler on.
