@@ -9,6 +9,7 @@ use quorate_client::wire::{
 };
 use serde_json::json;
 
+use super::notify_preferences::Preferences;
 use super::push_apps::{PushApps, read_secret};
 use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, escape_text};
@@ -18,6 +19,9 @@ const EXAMPLES: &str = "Examples:
   quorate notify add laptop --web-push \"$(cat subscription.json)\" --as alice
   quorate notify add phone --app ios --phone-token 5f3a9c --as alice
   quorate notify settings --level all --quiet 22:00-07:00 --time-zone Europe/Berlin --as alice
+  quorate notify pause 1h --as alice
+  quorate notify keywords outage \"release train\" --as alice
+  quorate notify preferences --language zh-CN --mail-has-text false --as alice
   quorate notify remove pager --as alice
 
 You are not notified of messages while one of your clients follows all your rooms, as the chat page or
@@ -59,6 +63,9 @@ pub enum Notify {
         /// Send a notification again, with the same id, if it may not have arrived; by default none is sent twice
         #[arg(long)]
         at_least_once: bool,
+        /// Also send the notifications that have no message: of invitations, and of scheduled messages that failed
+        #[arg(long)]
+        all_events: bool,
     },
     /// List your devices
     List,
@@ -83,6 +90,8 @@ pub enum Notify {
         #[arg(long, conflicts_with_all = ["quiet", "time_zone"])]
         no_quiet: bool,
     },
+    #[command(flatten)]
+    Preferences(Preferences),
     /// Choose which messages of one room notify you
     Room {
         /// Name of the room
@@ -111,6 +120,7 @@ impl Notify {
                 secret_file,
                 exclusive,
                 at_least_once,
+                all_events,
             } => {
                 let target = web_push.map(PushTarget::web_push).or(url.map(PushTarget::web_hook));
                 let phone = app.zip(phone_token).map(|(app, token)| {
@@ -120,7 +130,7 @@ impl Notify {
                 });
                 let mut target = target.or(phone).expect("clap requires a target");
                 target.secret = secret_file.as_deref().map(read_secret).transpose()?;
-                (target.exclusive, target.at_least_once) = (exclusive, at_least_once);
+                (target.exclusive, target.at_least_once, target.all_events) = (exclusive, at_least_once, all_events);
                 client.put_device(&device, &target).await?;
                 output.value(&json!({ "device": device, "added": true }), || {
                     format!("notifications go to {}", escape_text(&device))
@@ -154,6 +164,7 @@ impl Notify {
                 }
                 output.value(&settings, || describe_settings(&settings))
             }
+            Notify::Preferences(preferences) => Box::pin(preferences.run(client, output)).await,
             Notify::Room { room, level } => {
                 client
                     .put_room_level(&room, NotificationLevel::try_from(level.clone()).ok())
@@ -178,20 +189,16 @@ fn row(device: PushDevice) -> Vec<String> {
         DeviceKind::WebHook => "web hook",
         DeviceKind::WebPush => "web push",
     };
-    let options = match (device.exclusive, device.at_least_once) {
-        _ if device.paused => "paused: another user has added this address",
-        (true, true) => "exclusive, at least once",
-        (true, false) => "exclusive",
-        (false, true) => "at least once",
-        (false, false) => "",
+    let options = [
+        device.exclusive.then_some("exclusive"),
+        device.at_least_once.then_some("at least once"),
+        device.all_events.then_some("all events"),
+    ];
+    let options = match device.paused {
+        true => "paused: another user has added this address".to_owned(),
+        false => options.into_iter().flatten().collect::<Vec<_>>().join(", "),
     };
-    vec![
-        device.device,
-        kind.to_owned(),
-        device.created_at,
-        device.url,
-        options.to_owned(),
-    ]
+    vec![device.device, kind.to_owned(), device.created_at, device.url, options]
 }
 
 fn describe_settings(settings: &NotificationSettings) -> String {

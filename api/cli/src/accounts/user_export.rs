@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use quorate_client::wire::{
-    Blocked, Identity, NotificationSettings, OpenSession, PushDevice, Room, SessionInfo, Summary, User, UserRole,
+    Blocked, Identity, NotificationPreferences, NotificationSettings, OpenSession, PushDevice, Room, SessionInfo,
+    Summary, User, UserRole,
 };
 use quorate_client::{Client, Level, PageFrom};
 use serde::Serialize;
@@ -32,6 +33,8 @@ struct UserData {
     blocked: Vec<Blocked>,
     devices: Vec<PushDevice>,
     notifications: NotificationSettings,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    notification_preferences: Option<NotificationPreferences>,
     sessions: Vec<SessionInfo>,
     /// The external identities with which the user can sign in.
     identities: Vec<Identity>,
@@ -133,6 +136,11 @@ async fn fetch_user_data(user_client: &Client, user: User) -> Result<UserData, F
     }
     let sessions = user_client.sessions(None).await?.sessions.into_iter();
     let identities = user_client.identities(&user.user).await?.identities;
+    let notification_preferences = match user_client.notification_preferences().await {
+        // Below cluster version 7 there are none.
+        Err(error) if matches!(error.code(), Some("conflict" | "not_found")) => None,
+        answer => Some(answer?),
+    };
     Ok(UserData {
         user,
         rooms,
@@ -140,6 +148,7 @@ async fn fetch_user_data(user_client: &Client, user: User) -> Result<UserData, F
         blocked: user_client.blocked().await?.blocked,
         devices: user_client.devices().await?.devices,
         notifications: user_client.notification_settings().await?,
+        notification_preferences,
         sessions: sessions
             .filter(|session| session.device.as_deref() != Some(SESSION))
             .collect(),

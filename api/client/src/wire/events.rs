@@ -249,7 +249,7 @@ pub struct TypingEvent {
 }
 
 /// The caller changed a value under `/v1/me/data`. When the caller's scheduled messages change, this event is sent with
-/// the key `scheduled-messages`.
+/// the key `scheduled-messages`. For their notification preferences, the key is `notification-preferences`.
 #[derive(Debug, JsonSchema)]
 pub struct DataEvent {
     pub key: String,

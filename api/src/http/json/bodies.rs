@@ -164,6 +164,8 @@ pub(crate) struct PushTarget {
     pub(crate) exclusive: bool,
     #[serde(default)]
     pub(crate) at_least_once: bool,
+    #[serde(default)]
+    pub(crate) all_events: bool,
 }
 
 #[derive(Deserialize)]

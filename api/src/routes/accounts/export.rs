@@ -24,7 +24,9 @@ use quorate_state_machine::chat::invite_links::ListInviteLinks;
 use quorate_state_machine::chat::mentions::groups::ListUserGroups;
 use quorate_state_machine::chat::messages::scheduled::ListScheduled;
 use quorate_state_machine::chat::push::levels::ListRoomLevels;
+use quorate_state_machine::chat::push::preferences::{GetPreferences, PREFERENCES};
 use quorate_state_machine::chat::push::{GetNotifications, ListDevices, NotifyLevel};
+use quorate_state_machine::engine::version::GetVersion;
 use quorate_state_machine::feeds::audit::{AuditAction, AuditDetail};
 use quorate_state_machine::matrix::{GetMatrix, ListMatrixData, MatrixData};
 use quorate_state_machine::{
@@ -47,7 +49,7 @@ use crate::render::time::format_ms;
 use crate::render::{files, message, views};
 use crate::routes::Table;
 use crate::routes::chat::messages::scheduled;
-use crate::routes::chat::{notifications, reports};
+use crate::routes::chat::{notification_preferences, notifications, reports};
 
 /// The size of the pieces of the body, and how many of them wait for the client. The export then waits too.
 const PIECE_BYTES: usize = 64 << 10;
@@ -258,6 +260,10 @@ impl Export {
             .into_iter()
             .map(notifications::render_device)
             .collect();
+        let preferences = match self.ask(GetVersion::default())? >= PREFERENCES {
+            true => Some(notification_preferences::render(self.ask(GetPreferences)?.0)),
+            false => None,
+        };
         let keys = self.ask(ListKeys::new(name))?;
         Ok(Object::default()
             .object("user", views::user(self.user.clone()))
@@ -275,6 +281,7 @@ impl Export {
                 "notifications",
                 &notifications::render_settings(self.ask(GetNotifications)?.0),
             )
+            .optional("notification_preferences", preferences)
             .field("room_levels", &levels.collect::<Value>())
             .list("scheduled", self.ask(ListScheduled)?.into_iter().map(scheduled::render))
             .list("data", data.into_iter()))

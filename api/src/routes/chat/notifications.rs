@@ -6,7 +6,7 @@ use quorate_client::wire::{self, DeviceKind, NotificationLevel};
 use quorate_service::outgoing::signature::parse_secret;
 use quorate_service::push::{PushError, quiet, web_push};
 use quorate_service::replica::ReplicaError;
-use quorate_state_machine::chat::push::channels::{Channel, Phone, RegisterChannel};
+use quorate_state_machine::chat::push::channels::{Channel, Phone, RegisterChannel, RegisterForAllEvents};
 use quorate_state_machine::chat::push::{
     Device, GetNotifications, ListDevices, NotifyLevel, PushSettings, PutDevice, PutNotifications, QuietHours,
     RegisterDevice, Target, URL_BYTES_MAX,
@@ -41,7 +41,7 @@ pub(super) fn routes(table: Table) -> Table {
                 .description(
                     "Give `url`, `web_push` or `phone`. A user may have up to 20 devices. By default, a device is \
                      removed when the session that registered it ends. `exclusive` and `at_least_once` need \
-                     cluster version 5. `phone` and `secret` need version 6.",
+                     cluster version 5. `phone` and `secret` need version 6, and `all_events` needs version 7.",
                 )
                 .segment::<wire::schema::Name>("device", DEVICE)
                 .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid])
@@ -95,13 +95,17 @@ async fn list(call: Call) -> Result<Response, Problem> {
 
 async fn put(call: Call) -> Result<Response, Problem> {
     let body: bodies::PushTarget = call.json()?;
-    let options = (body.exclusive, body.at_least_once);
+    let (options, all_events) = ((body.exclusive, body.at_least_once), body.all_events);
     let (target, channel) = destination(&call, body)?;
     let intent = call.write_intent()?;
     let mut register = RegisterDevice::new(call.name("device")?, target);
     (register.exclusive, register.at_least_once) = options;
     // Use the oldest command that is enough, because clusters below its version refuse a command.
-    let committed = if channel != Channel::Plain {
+    let committed = if all_events {
+        let device = Box::new(register);
+        let command = RegisterForAllEvents(RegisterChannel { device, channel });
+        call.write_checked(intent, command).await?
+    } else if channel != Channel::Plain {
         let device = Box::new(register);
         call.write_checked(intent, RegisterChannel { device, channel }).await?
     } else if register.at_least_once || (register.exclusive && register.target.keys.is_none()) {
@@ -201,6 +205,7 @@ pub(crate) fn render_device(device: Device) -> wire::PushDevice {
         exclusive: device.exclusive.0,
         at_least_once: device.at_least_once.0,
         paused: device.paused.0,
+        all_events: device.all_events.0,
         signed: matches!(device.channel.0, Channel::Signed(_)),
         phone: match device.channel.0 {
             Channel::Phone(phone) => {

@@ -70,6 +70,8 @@ async fn make_things(node: &Node, user: &str, mark: &str) -> String {
         json!({"level": "all"}),
     )
     .await;
+    let keywords = json!({"keywords": [text("keyword")]});
+    send("PATCH", "me/notifications/preferences", keywords).await;
     send("PUT", "me/data/theme", json!({"value": text("data")})).await;
     send(
         "PUT",
@@ -128,7 +130,7 @@ async fn an_export_has_all_of_the_users_things_and_nothing_of_others() {
     let expected = BTreeMap::from([
         (
             "user.json",
-            &["profile", "data", "device", "identity", "session", "room"][..],
+            &["profile", "data", "device", "identity", "session", "room", "keyword"][..],
         ),
         ("rooms.jsonl", &["room"]),
         ("messages.jsonl", &["message", "left", "deleted"]),

@@ -7,6 +7,7 @@ mod mentions;
 mod message_cache;
 mod messages;
 mod names;
+mod notification_preferences;
 mod notifications;
 pub(crate) mod phones;
 pub(crate) mod previews;

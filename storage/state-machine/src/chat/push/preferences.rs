@@ -6,6 +6,7 @@
 use crate::accounts::authentication::check_has_feed;
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
+use crate::engine::private_events::{self, PrivateEvent};
 
 /// From this version on, users have preferences, and a device can ask for notifications without a message.
 pub const PREFERENCES: u32 = 7;
@@ -15,6 +16,8 @@ pub const KEYWORDS_MAX: usize = 50;
 pub const KEYWORD_CHARS_MAX: usize = 64;
 /// The length that RFC 5646, section 4.4.1, asks every protocol to allow.
 pub const LANGUAGE_BYTES_MAX: usize = 35;
+/// Feeds report each change as one of private data with this key. A new kind of event would break released programs.
+const EVENT_KEY: &str = "notification-preferences";
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Preferences {
@@ -139,6 +142,8 @@ impl Rules for UpdatePreferences {
                 _ => {}
             }
             context.put(at::Preferences { user }, &PreferencesRow { preferences, rev });
+            let key = EVENT_KEY.to_owned();
+            private_events::record(context, user, PrivateEvent::Data { key })?;
             context.touch(Touched::Data { user });
         }
         Ok(Applied::new(Changed))
@@ -161,6 +166,10 @@ impl TypedQuery for GetPreferences {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let (needed, version) = (PREFERENCES, read.version()?);
+        if version < needed {
+            return Err(Refusal::VersionTooLow { needed, version }.into());
+        }
         let row = read.row(at::Preferences { user: who.id })?.unwrap_or_default();
         Ok((row.preferences, row.rev))
     }
