@@ -1,6 +1,7 @@
 //! Writes HTML. Every tag is named in this file, and all that comes from the message is escaped.
 
-use pulldown_cmark::{CodeBlockKind, Event, LinkType, Tag, TagEnd};
+use pulldown_cmark::{CodeBlockKind, Event, LinkType, Tag, TagEnd, TextMergeStream};
+use quorate_state_machine::chat::previews::links;
 
 use super::HTML_BYTES_MAX;
 use super::search::word_or;
@@ -11,7 +12,7 @@ const END_OF_CODE: &str = "</code></pre>";
 
 pub(super) fn write<'a>(events: impl IntoIterator<Item = Event<'a>>) -> Option<String> {
     let (mut html, mut ends) = (String::new(), Vec::<&str>::new());
-    let mut events = events.into_iter().peekable();
+    let mut events = TextMergeStream::new(events.into_iter()).peekable();
     while let Some(event) = events.next() {
         match event {
             Event::Start(tag) => {
@@ -43,7 +44,10 @@ pub(super) fn write<'a>(events: impl IntoIterator<Item = Event<'a>>) -> Option<S
             {
                 html.push_str("<br>");
             }
-            Event::Text(text) | Event::Html(text) | Event::InlineHtml(text) => push_escaped(&mut html, &text, "<br>"),
+            Event::Text(text) | Event::Html(text) | Event::InlineHtml(text) => match ends.contains(&"</a>") {
+                true => push_escaped(&mut html, &text, "<br>"),
+                false => push_linked(&mut html, &text),
+            },
             Event::Code(text) => {
                 html.push_str("<code>");
                 push_escaped(&mut html, &text, "\n");
@@ -88,11 +92,8 @@ fn tags_of(tag: &Tag<'_>, ends: &[&str]) -> (String, &'static str) {
         } => {
             let scheme = if *link_type == LinkType::Email { "mailto:" } else { "" };
             let href = format!("{scheme}{}", escape(dest_url));
-            let has = |scheme: &str| {
-                href.get(..scheme.len())
-                    .is_some_and(|it| it.eq_ignore_ascii_case(scheme))
-            };
-            if ["http://", "https://", "mailto:"].into_iter().any(has) && !ends.contains(&"</a>") {
+            let is_mail = href.get(..7).is_some_and(|it| it.eq_ignore_ascii_case("mailto:"));
+            if (is_mail || links::has_scheme(&href)) && !ends.contains(&"</a>") {
                 return (format!("<a href=\"{href}\">"), "</a>");
             }
             ""
@@ -119,11 +120,31 @@ pub(super) fn is_language(name: &str) -> bool {
     name.chars().all(word_or("+#-"))
 }
 
-/// Escapes a text, and keeps its line breaks.
-pub(super) fn lines(text: &str) -> String {
-    let mut html = String::with_capacity(text.len());
-    push_escaped(&mut html, text, "<br>");
-    html
+/// Returns whether the HTML only has the text, with its line breaks and links.
+pub(super) fn is_plain(html: &str, text: &str) -> bool {
+    if html.split("</").skip(1).any(|end| !end.starts_with("a>")) {
+        return false;
+    }
+    let mut plain = String::with_capacity(html.len());
+    push_linked(&mut plain, text);
+    plain == html
+}
+
+/// Marks the links, because each client would end them by a rule of its own.
+fn push_linked(html: &mut String, text: &str) {
+    let mut end = 0;
+    for link in links::find(text) {
+        push_escaped(html, &text[end..link.start], "<br>");
+        html.extend([
+            "<a href=\"",
+            &escape(&link.address()),
+            "\">",
+            &escape(link.text),
+            "</a>",
+        ]);
+        end = link.end();
+    }
+    push_escaped(html, &text[end..], "<br>");
 }
 
 /// Copies the text in runs, because the library escapes byte by byte.

@@ -1,9 +1,11 @@
 //! Turns the Markdown of a message into the HTML that Matrix clients show. The result is never stored.
 //!
-//! The React components read the same two dialects, in `api/sdk/react/src/markdown`. `cases.json` tests both sides.
+//! The React components read the same two dialects, in `api/sdk/react/src/markdown`. `cases.json` and `links.json` test
+//! both sides.
 
 mod github;
 mod html;
+mod masks;
 mod search;
 #[cfg(test)]
 mod tests;
@@ -58,18 +60,19 @@ fn convert(text: &str, is_typed: bool) -> Option<String> {
     }
     let cells: usize = text.split("\n\n").map(cells_max_of).sum();
     metered::charge((text.len() + cells.min(CELLS_MAX)) / BYTES_PER_ROW);
-    if cells > CELLS_MAX || TOO_COMPLEX.is_match(text) {
+    if cells > CELLS_MAX || TOO_COMPLEX.is_match(text) || masks::has_masks(text) {
         return None;
     }
-    let search = Search::new(text);
+    let (search, masked) = (Search::new(text), masks::in_links(text));
     let written = match is_typed {
-        true => html::write(typed::parse(text, &search)).filter(|_| !search.is_exhausted()),
-        false => {
-            let masked = github::mask(text, &search)?;
-            html::write(github::parse(&masked))
+        true => {
+            let events = typed::parse(&masked, &search).into_iter();
+            html::write(events.map(masks::restore)).filter(|_| !search.is_exhausted())
         }
+        // The events are not collected, because they take twenty times the size of the text.
+        false => html::write(parser(&github::mask(&masked, &search)?).map(masks::restore)),
     };
-    written.filter(|html| !html.is_empty() && (html.contains("</") || *html != html::lines(text)))
+    written.filter(|html| !html.is_empty() && !html::is_plain(html, text))
 }
 
 fn cells_max_of(block: &str) -> usize {

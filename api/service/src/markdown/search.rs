@@ -1,4 +1,4 @@
-//! Searches for the ends of marks, formulas and URLs, in a time that is linear in the length of the message.
+//! Searches for the ends of marks and formulas, in a time that is linear in the length of the message.
 
 use std::cell::Cell;
 
@@ -64,14 +64,6 @@ impl Search {
         };
         Some(&text[..inner.len() + 4])
     }
-}
-
-/// Returns the URL with which the text begins. It ends before a blank, a character outside ASCII or one of the `stops`.
-pub(super) fn url<'a>(text: &'a str, stops: &[char]) -> Option<&'a str> {
-    if !text.starts_with("http://") && !text.starts_with("https://") {
-        return None;
-    }
-    text.split(|c: char| !c.is_ascii_graphic() || stops.contains(&c)).next()
 }
 
 pub(super) fn is_line_start(before: &str) -> bool {

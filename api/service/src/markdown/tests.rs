@@ -27,7 +27,7 @@ fn a_text_that_is_too_complex_stays_plain() {
 fn no_text_makes_a_tag_of_its_own() {
     let own = pattern(concat!(
         "</?(?:p|br|hr|h[1-6]|strong|em|del|code|pre|blockquote|[uo]l|li|a|table|thead|tbody|t[rhd])>",
-        r#"|<ol start="[0-9]+">|<code class="language-[^"<> ]+">|<a href="(?:https?://|mailto:)[^"<>]*">"#,
+        r#"|<ol start="[0-9]+">|<code class="language-[^"<> ]+">|<a href="(?i:https?://|mailto:)[^"<>]*">"#,
     ));
     let parts = r#"*,**,_,~~,`,```,$,\,[,](,),![,<,>,> ,- ,1. ,# ,|,|-|,",&lt;,<img>,http://,data:,a,é,好, ,  "#;
     let parts: Vec<_> = parts.split(',').chain(["\n", "\n", "\t"]).collect();

@@ -3,15 +3,18 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use quorate_state_machine::Revision;
-use quorate_state_machine::chat::previews::fetching::{FindNewLinks, NewLink, StoreLinkPreview};
+use quorate_state_machine::chat::previews::fetching::{FindNewLinks, NewLink, StoreLinkPreview, Written};
 use quorate_state_machine::chat::previews::switch::AreLinkPreviewsOn;
 use quorate_state_machine::matrix::TextPlace;
+use quorate_state_machine::{Conditions, Revision};
+use reqwest::Url;
 use tokio::task::JoinSet;
 
+use super::written::first_link;
 use crate::Service;
+use crate::admission::background;
 use crate::checks::fetch_preview;
-use crate::push::{propose, query_at_least};
+use crate::push::{propose_if, query_at_least};
 use crate::replica::{Level, RaftState};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -39,33 +42,49 @@ pub async fn run(service: Weak<Service>) {
             after = status.position.revision;
         } else if let Ok((links, reached)) = query_at_least(replica, FindNewLinks { after }, Level::Local, None).await {
             after = reached;
-            for link in links {
-                if pending.len() < PENDING_MAX && !is_own(&service, &link.url) && service.previews.admit(link.writer) {
-                    pending.spawn(add(Arc::clone(&service), link));
+            for (link, url) in with_addresses(links).await {
+                if pending.len() < PENDING_MAX && !is_own(&service, &url) && service.previews.admit(link.writer) {
+                    pending.spawn(add(Arc::clone(&service), link, url));
                 }
             }
         }
     }
 }
 
+async fn with_addresses(links: Vec<NewLink>) -> Vec<(NewLink, String)> {
+    if links.is_empty() {
+        return Vec::new();
+    }
+    let with_address = |link: NewLink| first_link(&link.written).map(|url| (link, url));
+    let work = move || background::run(|| links.into_iter().filter_map(with_address).collect());
+    tokio::task::spawn_blocking(work).await.unwrap_or_default()
+}
+
 /// Returns whether the link leads to this cluster. Its page has the same title for all links.
 fn is_own(service: &Service, url: &str) -> bool {
-    let rest = service
+    let own = service
         .settings()
         .public_url
         .as_deref()
-        .and_then(|own| url.strip_prefix(own));
-    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        .and_then(|it| Url::parse(it).ok());
+    own.zip(Url::parse(url).ok()).is_some_and(|(own, url)| {
+        let rest = url.path().strip_prefix(own.path().trim_end_matches('/'));
+        url.origin() == own.origin() && rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    })
 }
 
-async fn add(service: Arc<Service>, NewLink { room, seq, writer, url }: NewLink) {
-    let destination = TextPlace::Preview(room, writer);
+async fn add(service: Arc<Service>, link: NewLink, url: String) {
+    let NewLink { room, seq, rev, .. } = link;
+    let destination = TextPlace::Preview(room, link.writer);
     let stored = match Box::pin(fetch_preview(&service, &url, destination)).await {
         Ok(preview) => {
             let command = StoreLinkPreview { room, seq, preview };
-            propose(&service.replica, command.into())
-                .await
-                .map_err(|error| error.to_string())
+            let conditions = Conditions {
+                if_match: (!matches!(link.written, Written::Address(_))).then_some(rev),
+                ..Conditions::default()
+            };
+            let result = propose_if(&service.replica, command.into(), conditions).await;
+            result.map(drop).map_err(|error| error.to_string())
         }
         Err(why) => Err(why),
     };

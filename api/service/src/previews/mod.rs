@@ -1,15 +1,22 @@
 //! Previews of links. [`Fetcher`] makes one for any protocol, and [`leader`] adds them to new messages.
 
+mod cookies;
 mod html;
 pub mod leader;
+mod refresh;
 pub mod requested;
+mod summary;
+#[cfg(test)]
+mod tests;
+mod unpack;
+mod visit;
+mod written;
 
 use std::io::Cursor;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use http::{HeaderMap, HeaderValue, header};
 use image::{DynamicImage, ImageFormat, Rgba, RgbaImage, imageops};
 use ipnet::IpNet;
 use quick_cache::sync::Cache;
@@ -17,18 +24,22 @@ use quorate_state_machine::UserId;
 use quorate_state_machine::chat::previews::LinkPreview;
 use reqwest::Url;
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, timeout, timeout_at};
 
+use self::html::Page;
+use self::summary::Summary;
+use self::visit::{Download, Visit, Wanted};
 use crate::admission::background;
 use crate::config::Limits;
 use crate::files::thumbnails;
-use crate::outgoing::{Outgoing, Proxy, SendError};
+use crate::outgoing::{Outgoing, Proxy};
 
-/// The time limit for a page with its redirects. Its picture, and the wait for a permit, each have the same limit.
+/// The time limit for a page with its redirects and oEmbed data. Its picture, and the wait for a permit, each have the same limit.
 const TIME_MAX: Duration = Duration::from_secs(10);
-const REDIRECTS_MAX: usize = 5;
-/// The rest of a page is not read.
+/// The rest of a page is not read. The pages that redirect to it count too.
 const PAGE_BYTES_MAX: usize = 1 << 20;
+/// Longer oEmbed data is ignored.
+const OEMBED_BYTES_MAX: usize = 128 << 10;
 /// A picture is left out if its download, or the stored copy, is larger.
 const PICTURE_BYTES_MAX: usize = 4 << 20;
 const JPEG_BYTES_MAX: usize = 32 << 10;
@@ -50,14 +61,6 @@ pub struct Fetcher {
     /// By user and minute.
     counters: Cache<(UserId, u64), Arc<AtomicU32>>,
     requested: requested::Recent,
-}
-
-struct Download {
-    /// The URL after all redirects.
-    url: Url,
-    /// In lower case.
-    content_type: String,
-    body: Vec<u8>,
 }
 
 impl Fetcher {
@@ -91,12 +94,15 @@ impl Fetcher {
         let _permit = timeout(TIME_MAX, self.permits.acquire())
             .await
             .map_err(|_| "too many fetches")?;
-        let page = timeout(TIME_MAX, self.summarize(link))
-            .await
-            .map_err(|_| "the site is too slow")??;
+        let url = Url::parse(link).map_err(|_| "not a URL")?;
+        let mut visit = Visit::new(&self.outgoing);
+        let page = Box::pin(self.summarize(&mut visit, url)).await?;
         let title = page.title.ok_or("the page has no title")?;
         let jpeg = match page.picture {
-            Some(url) => timeout(TIME_MAX, self.picture(url.as_str())).await.ok().flatten(),
+            Some(url) => timeout(TIME_MAX, Box::pin(self.picture(visit.for_picture(), url)))
+                .await
+                .ok()
+                .flatten(),
             None => None,
         };
         Ok(LinkPreview {
@@ -108,74 +114,106 @@ impl Fetcher {
         })
     }
 
-    async fn summarize(&self, link: &str) -> Result<html::Summary, String> {
-        let Download {
-            url,
-            content_type,
-            body,
-        } = self.download(link, "text/html, */*;q=0.5", PAGE_BYTES_MAX).await?;
-        if content_type.starts_with("image/") {
-            return Ok(html::Summary::of_picture(url));
-        }
-        if !content_type.contains("html") {
-            return Err("neither a page nor a picture".to_owned());
-        }
-        let summary = Self::decode(&self.pages, move || html::Summary::of_page(&body, &content_type, &url)).await;
-        summary.ok_or_else(|| "failed to read the page".to_owned())
+    /// Prefers the page's card to its oEmbed data, and that to its title, which may be the same for a whole site.
+    async fn summarize(&self, visit: &mut Visit<'_>, url: Url) -> Result<Summary, String> {
+        let deadline = Instant::now() + TIME_MAX;
+        let page = self.last_page(visit, url, deadline).await?;
+        let is_complete = page.card.title.is_some() && page.card.picture.is_some();
+        let oembed = match page.oembed.filter(|_| !is_complete) {
+            Some(url) => timeout_at(deadline, self.oembed(visit, url)).await.ok().flatten(),
+            None => None,
+        };
+        let (oembed, author) = oembed.unwrap_or_default();
+        Ok(page.card.or(oembed).or(page.plain).or(author))
     }
 
-    async fn picture(&self, url: &str) -> Option<Vec<u8>> {
-        let accept = "image/jpeg, image/png, image/webp, image/gif";
-        let body = self.download(url, accept, PICTURE_BYTES_MAX + 1).await.ok()?.body;
+    /// Follows the redirects in pages. If one fails, a page that has a card or only reloads stands for itself.
+    async fn last_page(&self, visit: &mut Visit<'_>, mut url: Url, deadline: Instant) -> Result<Page, String> {
+        let (mut bytes_left, mut earlier) = (PAGE_BYTES_MAX, None);
+        let why = loop {
+            let mut page = match timeout_at(deadline, self.page(visit, url, &mut bytes_left)).await {
+                Ok(Ok(page)) => page,
+                Ok(Err(why)) => break why,
+                Err(_) => break "the site is too slow".to_owned(),
+            };
+            let Some(next) = page.refresh.take() else {
+                let is_empty = page.card.title.is_none() && page.plain.title.is_none() && page.oembed.is_none();
+                return Ok(earlier.filter(|_| is_empty).unwrap_or(page));
+            };
+            url = next;
+            if page.card.title.is_some() || (page.reloads && page.plain.title.is_some()) {
+                earlier = Some(page);
+            }
+            if let Err(why) = visit.count_redirect() {
+                break why;
+            }
+        };
+        earlier.ok_or(why)
+    }
+
+    async fn page(&self, visit: &mut Visit<'_>, url: Url, bytes_left: &mut usize) -> Result<Page, String> {
+        let wanted = Wanted {
+            accept: "text/html, */*;q=0.5",
+            bytes_max: *bytes_left,
+            decoders: &self.pages,
+        };
+        let download = visit.download(url, wanted).await?;
+        *bytes_left = bytes_left.saturating_sub(download.body.len());
+        let page = decode(&self.pages, move || page_of(download)).await;
+        page.flatten().ok_or_else(|| "neither a page nor a picture".to_owned())
+    }
+
+    async fn oembed(&self, visit: &mut Visit<'_>, url: Url) -> Option<(Summary, Summary)> {
+        let wanted = Wanted {
+            accept: "application/json",
+            bytes_max: OEMBED_BYTES_MAX,
+            decoders: &self.pages,
+        };
+        let Download { url, body, .. } = visit.download(url, wanted).await.ok()?;
+        decode(&self.pages, move || Summary::of_oembed(&body, &url)).await?
+    }
+
+    async fn picture(&self, mut visit: Visit<'_>, url: Url) -> Option<Vec<u8>> {
+        let wanted = Wanted {
+            accept: "image/jpeg, image/png, image/webp, image/gif",
+            bytes_max: PICTURE_BYTES_MAX + 1,
+            decoders: &self.pictures,
+        };
+        let body = visit.download(url, wanted).await.ok()?.body;
         if body.len() > PICTURE_BYTES_MAX {
             return None;
         }
-        Self::decode(&self.pictures, move || small_jpeg(body)).await?
+        decode(&self.pictures, move || small_jpeg(body)).await?
     }
+}
 
-    /// Follows redirects. Each is a new request, whose address `Outgoing` checks.
-    async fn download(&self, link: &str, accept: &'static str, bytes_max: usize) -> Result<Download, String> {
-        let mut url = Url::parse(link).map_err(|_| "not a URL")?;
-        for _ in 0..=REDIRECTS_MAX {
-            url.set_fragment(None);
-            let mut headers = HeaderMap::new();
-            headers.insert(header::ACCEPT, HeaderValue::from_static(accept));
-            headers.insert(header::ACCEPT_ENCODING, HeaderValue::from_static("identity"));
-            let answer = Box::pin(self.outgoing.get_beginning(url.as_str(), headers, bytes_max)).await;
-            let (head, body) = answer.map_err(|error| match error {
-                SendError::Forbidden => "the address is neither public nor in --preview-allow".to_owned(),
-                other => other.to_string(),
-            })?;
-            if head.status.is_success() {
-                let content_type = head.headers.get(header::CONTENT_TYPE).and_then(|it| it.to_str().ok());
-                let content_type = content_type.unwrap_or("text/html").to_ascii_lowercase();
-                return Ok(Download {
-                    url,
-                    content_type,
-                    body,
-                });
-            }
-            let location = head
-                .headers
-                .get(header::LOCATION)
-                .filter(|_| head.status.is_redirection());
-            let next = location.and_then(|it| url.join(&String::from_utf8_lossy(it.as_bytes())).ok());
-            url = next.ok_or_else(|| format!("the site answered {}", head.status))?;
-        }
-        Err("too many redirects".to_owned())
+/// Returns `None` unless the response is a page, a picture or a redirect.
+fn page_of(download: Download) -> Option<Page> {
+    let Download { url, content_type, .. } = &download;
+    // A page that only reloads itself is no redirect.
+    let leads_on = |to: &Url| to != url || download.has_new_cookies;
+    let in_header = download.refresh.as_ref().and_then(|it| refresh::target(it, url, url));
+    let in_header = in_header.filter(leads_on);
+    let mut page = Page::default();
+    if content_type.starts_with("image/") {
+        page.card = Summary::of_picture(url.clone());
+    } else if content_type.contains("html") {
+        page = Page::read(&download.body, content_type, url);
+    } else if in_header.is_none() {
+        return None;
     }
+    page.refresh = in_header.or(page.refresh.filter(leads_on));
+    page.reloads = page.refresh.as_ref() == Some(url);
+    Some(page)
+}
 
-    async fn decode<T: Send + 'static>(
-        permits: &Arc<Semaphore>,
-        work: impl FnOnce() -> T + Send + 'static,
-    ) -> Option<T> {
-        let permit = Arc::clone(permits).acquire_owned().await;
-        let task = tokio::task::spawn_blocking(move || {
-            let _permit = permit;
-            background::run(work)
-        });
-        task.await.ok()
-    }
+async fn decode<T: Send + 'static>(permits: &Arc<Semaphore>, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    let permit = Arc::clone(permits).acquire_owned().await;
+    let task = tokio::task::spawn_blocking(move || {
+        let _permit = permit;
+        background::run(work)
+    });
+    task.await.ok()
 }
 
 /// Encodes the picture anew, on white. So readers get none of the site's bytes.

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use futures::StreamExt;
 use quick_cache::sync::Cache;
 use quorate_state_machine::chat::files::File;
-use quorate_state_machine::chat::previews::LinkPreview;
+use quorate_state_machine::chat::previews::{LINK_BYTES_MAX, LinkPreview};
 use quorate_state_machine::matrix::TextPlace;
 use quorate_state_machine::{Code, Conditions, UserId};
 
@@ -17,7 +17,6 @@ use crate::files::upload;
 
 /// The number of previews that a node remembers. The least used one is forgotten.
 pub(super) const RECENT_MAX: usize = 2000;
-const LINK_BYTES_MAX: usize = 2048;
 
 /// A preview and its picture. That is a file of the reader to which nothing refers, so it is removed after a day.
 pub type Requested = (LinkPreview, Option<File>);

@@ -77,6 +77,30 @@ async fn a_preview_follows_its_message() {
 }
 
 #[tokio::test]
+async fn a_preview_is_of_the_address_to_which_the_first_link_leads() {
+    let (node, (url, _)) = (Node::with_fixtures().await, site("127.0.0.1").await);
+    let service = service(&node, "127.0.0.1/32", None);
+    tokio::spawn(previews::leader::run(Arc::downgrade(&service)));
+    ask(&node, "root", "PUT", "/v1/previews", json!({"enabled": true}))
+        .await
+        .expect(204);
+    let cases = [
+        ("《@/it's》", "plain", "/it's"),
+        ("_see @/a_b_", "markdown", "/a_b"),
+        ("[@/label](@/target.)", "markdown", "/target."),
+        ("    @/code\n\n@/a\\_b", "markdown", "/a_b"),
+    ];
+    for (seq, (text, format, path)) in (1..).zip(cases) {
+        let body = json!({"text": text.replace('@', &url), "attributes": {"format": format}});
+        ask(&node, "ann", "POST", "/v1/rooms/den/messages", body).await.expect(201);
+        let route = format!("/v1/rooms/den/messages/{seq}/previews");
+        let preview = async || node.get(&route).await.json()["previews"][0].clone();
+        until(async || !preview().await.is_null()).await;
+        assert_eq!(preview().await["url"], format!("{url}{path}"));
+    }
+}
+
+#[tokio::test]
 async fn a_preview_disturbs_neither_its_writer_nor_a_bot_and_is_erased() {
     let (node, (url, _)) = (Node::with_fixtures().await, site("127.0.0.1").await);
     let service = service(&node, "127.0.0.1/32", None);

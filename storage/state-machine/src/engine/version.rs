@@ -248,6 +248,9 @@ pub(crate) const SHARES: u32 = 7;
 /// The version from which the rows that nothing needs any more are removed.
 pub(crate) const PRUNING: u32 = 7;
 
+/// The version from which a preview is of the first link that the page shows.
+pub(crate) const SHOWN_LINKS: u32 = 7;
+
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
 
 /// What an operator does about a cluster version that is too low.

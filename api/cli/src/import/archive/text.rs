@@ -1,6 +1,7 @@
 //! The text of a message. Its mentions stay references to people until the names of their users are known.
 
 use emojis::{Emoji, SkinTone};
+use quorate_state_machine::chat::previews::links;
 use serde::{Deserialize, Serialize};
 
 use super::model::PersonId;
@@ -110,11 +111,12 @@ impl Text {
     /// Appends `text`. At each `@` or `<` that starts a word, `mention_at` gets the rest of the text. It returns the
     /// length of the mention that starts there, and the person.
     pub(super) fn push_with_mentions(&mut self, text: &str, mention_at: impl Fn(&str) -> Option<(usize, PersonId)>) {
-        let mut end = 0;
+        let (mut end, mut links) = (0, links::find_also_in_code(text).peekable());
         for (at, _) in text.match_indices(['@', '<']) {
+            while links.next_if(|link| link.end() <= at).is_some() {}
             if at >= end
                 && (text[at..].starts_with('<') || !text[..at].ends_with(|c: char| c.is_ascii_alphanumeric()))
-                && !ends_in_url(&text[end..at])
+                && links.peek().is_none_or(|link| at < link.start)
                 && let Some((bytes, person)) = mention_at(&text[at..])
             {
                 self.push(&text[end..at]);
@@ -152,15 +154,6 @@ impl Text {
         }
         text
     }
-}
-
-/// Returns whether an `@` after this text would be part of a URL's path, as in `https://a.test/@ada`.
-fn ends_in_url(text: &str) -> bool {
-    text.ends_with('/')
-        && text
-            .rsplit([' ', '\n', '@'])
-            .next()
-            .is_some_and(|word| word.contains("://"))
 }
 
 /// Joins the parts that are not blank.

@@ -3,7 +3,9 @@
 use pulldown_cmark::{Event, Options, Parser};
 use quorate_client::wire::Attributes;
 
-use super::{Form, Piece, Style, merged, url_at};
+use quorate_state_machine::chat::previews::links;
+
+use super::{Form, Piece, Style, merged};
 
 /// The marks of emphasis, from the outermost to the innermost.
 const MARKS: [&str; 3] = ["~~", "**", "*"];
@@ -175,7 +177,7 @@ fn linked(pieces: &[Piece]) -> String {
 fn escaped(words: &str, is_label: bool) -> String {
     let (mut text, mut rest) = (String::new(), words);
     while let Some(c) = rest.chars().next() {
-        if !is_label && let Some(url) = url_at(rest) {
+        if !is_label && let Some(url) = links::at_start(rest) {
             text.extend(["<", url, ">"]);
             rest = &rest[url.len()..];
             continue;

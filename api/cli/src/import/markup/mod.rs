@@ -94,13 +94,3 @@ pub(super) fn merged(pieces: impl IntoIterator<Item = Piece>) -> Vec<Piece> {
     }
     all
 }
-
-/// Returns the web address at the start of `text`, without the punctuation after it.
-fn url_at(text: &str) -> Option<&str> {
-    text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"))?;
-    // Chinese, Japanese and Korean words can follow without a blank.
-    let ends = |c: char| !(c.is_ascii_graphic() || (c.is_alphanumeric() && c < '\u{2e80}')) || "<>`\"".contains(c);
-    let url = text.split(ends).next()?;
-    let has_bracket = url.contains('(');
-    Some(url.trim_end_matches(|c: char| ".,;:!?*~']".contains(c) || (c == ')' && !has_bracket)))
-}

@@ -1,6 +1,8 @@
 //! Reads the markup of Slack and Discord. Both put signs around words, but neither follows Markdown's rules.
 
-use super::{Form, Piece, can_link, merged, url_at};
+use quorate_state_machine::chat::previews::links;
+
+use super::{Form, Piece, can_link, merged};
 
 #[derive(Clone, Copy, PartialEq)]
 pub(in crate::import) enum Dialect {
@@ -174,10 +176,10 @@ fn word(rest: &str) -> (usize, Piece) {
 /// Reads an escaped sign, or a text whose signs Discord leaves alone.
 fn discord_literal(rest: &str) -> Option<(usize, Piece)> {
     const SHRUG: &str = r"¯\_(ツ)_/¯";
-    if let Some(text) = url_at(rest).or(rest.starts_with(SHRUG).then_some(SHRUG)) {
+    if let Some(text) = links::at_start(rest).or(rest.starts_with(SHRUG).then_some(SHRUG)) {
         return Some((text.len(), Piece::words(text)));
     }
-    if let Some(url) = rest.strip_prefix('<').and_then(url_at) {
+    if let Some(url) = rest.strip_prefix('<').and_then(links::at_start) {
         return rest[1 + url.len()..]
             .starts_with('>')
             .then(|| (url.len() + 2, Piece::words(url)));

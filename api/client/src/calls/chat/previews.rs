@@ -10,7 +10,7 @@ use crate::error::Error;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct LinkPreview {
-    /// The link as the message has it.
+    /// The address to which the link leads.
     pub url: String,
     pub title: String,
     #[serde(skip_serializing_if = "Option::is_none")]

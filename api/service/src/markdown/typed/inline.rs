@@ -7,10 +7,10 @@ use regex::Regex;
 
 use super::{Events, OUTPUT, split, wrap};
 use crate::markdown::pattern;
-use crate::markdown::search::{Search, blank_or, is_line_start, url, word_or};
+use crate::markdown::search::{Search, blank_or, is_line_start, word_or};
 
 static LINK: LazyLock<Regex> =
-    LazyLock::new(|| pattern(r"^\[[^\[\]\n]+\]\((?:https?://|mailto:)(?:[^\s()]|\([^\s()]*\))+\)"));
+    LazyLock::new(|| pattern(r"^\[[^\[\]\n]+\]\((?:(?i-u:https?)://|mailto:)(?:[^\s()]|\([^\s()]*\))+\)"));
 
 /// The length of a span, and its events.
 type Span = Option<(usize, Events)>;
@@ -31,7 +31,7 @@ fn span(before: &str, rest: &str, search: &Search) -> Span {
         // These may touch Chinese text, but not a Latin word, a number or a path.
         [b'*', b'*', ..] | [b'~', b'~', ..] if !before.ends_with(word_or("*~\\/)]")) => strong(rest, search),
         [b'*' | b'_', ..] if before.is_empty() || before.ends_with(blank_or("(（，。：")) => emphasis(rest, search),
-        _ => Some((search.formula(rest).or_else(|| url(rest, &[]))?.len(), Vec::new())),
+        _ => Some((search.formula(rest)?.len(), Vec::new())),
     }
 }
 

@@ -1,18 +1,22 @@
 //! The leader finds new links in the journal, and stores their previews. A send does nothing for that.
 
-use super::{LinkPreview, LinkPreviewRow, PREVIEWS, set_attribute, wanted_link};
+use super::{LinkPreview, LinkPreviewRow, PREVIEWS, evident_link, is_unwanted, may_have_link, set_attribute};
 use crate::access::event_kinds::ENCRYPTION;
 use crate::access::room_state::state_event;
+use crate::chat::messages::formatting::{Dialect, dialect_of, html_in};
 use crate::chat::{edits, posting, push};
 use crate::engine::journal;
 use crate::engine::prelude::*;
 use crate::engine::streaming::Streaming;
+use crate::engine::version::SHOWN_LINKS;
 use crate::ids::Position;
 use crate::limits::MESSAGE_ATTRIBUTES_BYTES_MAX;
 use crate::policy::quota::{self, Quota};
 
 /// One search reads at most this many of the latest revisions, and as many messages. The others get no preview.
 const READS_MAX: usize = 4096;
+/// A search ends after the revision with which its formatted texts exceed this. The next one goes on from there.
+const FORMATTED_BYTES_MAX: usize = 4 << 20;
 /// How far a new leader looks back.
 const AGE_MS_MAX: u64 = 60_000;
 
@@ -20,8 +24,30 @@ const AGE_MS_MAX: u64 = 60_000;
 pub struct NewLink {
     pub room: RoomId,
     pub seq: Seq,
+    pub rev: Revision,
     pub writer: UserId,
-    pub url: String,
+    pub written: Written,
+}
+
+/// A message's first link, or the formatted text in which the leader has to find it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Written {
+    Address(String),
+    Markdown(String, Dialect),
+    Html(String),
+}
+
+impl Written {
+    fn of(row: &MessageRow, version: u32) -> Option<Self> {
+        if version < SHOWN_LINKS {
+            return evident_link(row, version).map(Self::Address);
+        }
+        match (html_in(row.attributes.as_deref()), dialect_of(row)) {
+            (Some(html), _) => serde_json::from_str(html).ok().map(Self::Html),
+            (None, Some(dialect)) => Some(Self::Markdown(row.text.clone()?, dialect)),
+            (None, None) => evident_link(row, version).map(Self::Address),
+        }
+    }
 }
 
 /// Finds the links that were written after a revision and need a preview. Also answers with the revision that it has
@@ -44,7 +70,7 @@ impl TypedQuery for FindNewLinks {
 
     fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         PrivilegedAction::Sweep.only_if(who.is_root())?;
-        let mut links = Vec::new();
+        let mut links = Vec::<NewLink>::new();
         let (Some(on), Some(start)) = (read.row(at::PreviewsOn {})?, journal::start(read.view, read.space)?) else {
             return Ok((links, system.revision));
         };
@@ -58,17 +84,34 @@ impl TypedQuery for FindNewLinks {
         let fresh = changes
             .iter()
             .filter(|change| system.elapsed_ms.saturating_sub(change.at_ms) <= AGE_MS_MAX);
+        let (version, mut bytes) = (read.version()?, 0);
         for (room, seq, rev) in fresh.flat_map(written_in).take(READS_MAX) {
+            if let Some(last) = links.last().map(|link| link.rev)
+                && last < rev
+                && bytes > FORMATTED_BYTES_MAX
+            {
+                return Ok((links, last));
+            }
             if let Some(row) = read.unrestricted().row(at::Message { room, seq })?
                 && row.rev == rev
                 && (row.head.created_rev == rev
                     || row.edited_at_ms.is_some()
                     || row.streaming.0.ended_rev() == Some(rev))
-                && let Some(url) = link_to_fetch(read, (room, seq), &row)?
+                && may_have_link(&row, version)
+                && let Some(written) = Written::of(&row, version)
+                && needs_preview(read, (room, seq), &row)?
                 && push::is_notifiable(read, room, seq)?
             {
-                let writer = row.sender;
-                links.push(NewLink { room, seq, writer, url });
+                if let Written::Markdown(text, _) | Written::Html(text) = &written {
+                    bytes += text.len();
+                }
+                links.push(NewLink {
+                    room,
+                    seq,
+                    rev,
+                    writer: row.sender,
+                    written,
+                });
             }
         }
         Ok((links, system.revision))
@@ -76,6 +119,9 @@ impl TypedQuery for FindNewLinks {
 }
 
 /// Adds a preview to its message. Does nothing if the message no longer needs it. Root only.
+///
+/// From version 7 on, `If-Match` may name the revision of the message in which the leader has found the link. Without
+/// it, or after an edit, the link must evidently be the first.
 ///
 /// ```script
 /// raise-version 6
@@ -146,12 +192,14 @@ impl Rules for StoreLinkPreview {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
+        let found_in = context.conditions.if_match.take_if(|_| context.version >= SHOWN_LINKS);
         context.check_sweep()?;
         let Self { room, seq, preview } = self;
         let read = context.read();
         if read.row(at::PreviewsOn {})?.is_some()
             && let Some(mut row) = read.unrestricted().row(at::Message { room, seq })?
-            && link_to_fetch(&read, (room, seq), &row)?.is_some_and(|url| url == preview.url)
+            && (found_in == Some(row.rev) || evident_link(&row, context.version).as_ref() == Some(&preview.url))
+            && needs_preview(&read, (room, seq), &row)?
         {
             set_attribute(&mut row, &serde_json::Value::from(context.rev.0))?;
             if row.attributes.as_ref().map_or(0, String::len) <= MESSAGE_ATTRIBUTES_BYTES_MAX {
@@ -193,19 +241,17 @@ fn written_in(change: &journal::Change) -> impl Iterator<Item = (RoomId, Seq, Re
     runs.flat_map(move |(room, seqs)| seqs.map(move |seq| (room, Seq(seq), rev)))
 }
 
-fn link_to_fetch<V: View + ?Sized>(
+fn needs_preview<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (room, seq): (RoomId, Seq),
     row: &MessageRow,
-) -> Result<Option<String>, Fatal> {
-    let Some(url) = wanted_link(row) else {
-        return Ok(None);
-    };
-    let is_needed = row.streaming.0 != Streaming::Running
+) -> Result<bool, Fatal> {
+    Ok(row.text.is_some()
+        && !is_unwanted(row)
+        && row.streaming.0 != Streaming::Running
         && read.unrestricted().row(at::LinkPreview { room, seq })?.is_none()
         && may_write(read, room, row.sender)?
-        && state_event(read, room, ENCRYPTION, "")?.is_none();
-    Ok(is_needed.then(|| url.to_owned()))
+        && state_event(read, room, ENCRYPTION, "")?.is_none())
 }
 
 /// The writer may control the site, so a preview passes the gate for writing.

@@ -2,26 +2,34 @@
 //!
 //! The message's attribute `link_preview` tells clients that there is one. The content has a row of its own, so that a
 //! writer cannot forge it and pages of messages stay small.
+//!
+//! Apply parses neither Markdown nor HTML, so the leader decides which link of a formatted message is the first. Apply
+//! only knows the [`evident_link`]. Any other link's preview is tied to one revision of the message.
 
 pub mod fetching;
-mod link;
+pub mod links;
 pub mod switch;
+mod version_6;
 
 use serde_json::{Value, json};
 
 use crate::access::roles::RoomAccess;
 use crate::access::stays::History;
 use crate::chat::edits;
+use crate::chat::messages::formatting::{dialect_of, html_in};
 use crate::engine::prelude::*;
+use crate::engine::version::SHOWN_LINKS;
 use crate::{attributes, names};
 
+/// A longer link gets no preview.
+pub const LINK_BYTES_MAX: usize = 2048;
 const PREVIEWS: u32 = 6;
 /// Its value is the revision of the message's preview, or `false` if the message must get none.
 const ATTRIBUTE: &str = "link_preview";
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct LinkPreview {
-    /// The link as the message has it.
+    /// The address to which the link leads.
     pub url: String,
     pub title: String,
     pub description: Option<String>,
@@ -125,7 +133,7 @@ impl Rules for RemoveLinkPreview {
         let mut row = read.require_message(who, &found, &self.room, seq)?;
         RoomAccess::of(&read, who, &self.room, &found)?.check_redact(row.sender == who.id)?;
         check_conditions(context, (found.room, seq), &row)?;
-        if wanted_link(&row).is_some() {
+        if may_have_link(&row, context.version) && !is_unwanted(&row) {
             set_attribute(&mut row, &Value::Bool(false))?;
             edits::store_amended(context, found.room, seq, row)?;
             context.delete(at::LinkPreview { room: found.room, seq });
@@ -175,7 +183,7 @@ pub(crate) fn follow_edit<V: View>(
         return Ok(());
     };
     if attribute(row).is_number() {
-        if wanted_link(row) == Some(preview.url.as_str()) {
+        if evident_link(row, context.version) == Some(preview.url) {
             return Ok(());
         }
         set_attribute(row, &Value::Null)?;
@@ -184,8 +192,41 @@ pub(crate) fn follow_edit<V: View>(
     Ok(())
 }
 
-fn wanted_link(row: &MessageRow) -> Option<&str> {
-    link::first(row.text.as_deref()?).filter(|_| attribute(row) != Value::Bool(false))
+/// Returns the address of the first link, unless the message's formatting may hide it or lead elsewhere.
+fn evident_link(row: &MessageRow, version: u32) -> Option<String> {
+    let text = row.text.as_deref()?;
+    if version < SHOWN_LINKS {
+        return version_6::first(text).map(str::to_owned);
+    }
+    let link = links::find(text).next()?;
+    let before = &text[..link.start];
+    let is_evident = match html_in(row.attributes.as_deref()) {
+        Some(html) => links::find(html).next().is_some_and(|first| first.text == link.text),
+        // The link may be the label of another one, or in a block of code.
+        None if dialect_of(row).is_some() => {
+            let line = before.rsplit('\n').next().unwrap_or_default();
+            before.rfind('[') <= before.rfind(']')
+                && !before.contains("~~~")
+                && !(line.starts_with("    ") || line.starts_with('\t'))
+        }
+        None => true,
+    };
+    Some(link.address()).filter(|address| is_evident && address.len() <= LINK_BYTES_MAX)
+}
+
+fn may_have_link(row: &MessageRow, version: u32) -> bool {
+    let Some(text) = row.text.as_deref() else {
+        return false;
+    };
+    if version < SHOWN_LINKS {
+        return version_6::first(text).is_some();
+    }
+    let mut sources = [text].into_iter().chain(html_in(row.attributes.as_deref()));
+    sources.any(|source| links::find_also_in_code(source).next().is_some()) || attribute(row).is_number()
+}
+
+fn is_unwanted(row: &MessageRow) -> bool {
+    attribute(row) == Value::Bool(false)
 }
 
 fn attribute(row: &MessageRow) -> Value {

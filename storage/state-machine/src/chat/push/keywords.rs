@@ -5,6 +5,7 @@ use unicode_normalization::char::is_combining_mark;
 
 use crate::chat::mentions::quotations;
 use crate::chat::messages::{formatting, safe_html};
+use crate::chat::previews::links;
 use crate::engine::prelude::*;
 
 /// Keywords are found only in this much of the sender's own words.
@@ -62,19 +63,13 @@ impl OwnWords {
     }
 
     fn of_plain(text: &str) -> Self {
-        let mut kept = String::new();
-        for word in text[..text.floor_char_boundary(SEARCHED_BYTES_MAX)].split_whitespace() {
-            match word.split_once("://") {
-                // Chinese and Japanese have no space before or after a link.
-                Some((before, after)) => {
-                    kept.push_str(before.trim_end_matches(|sign: char| sign.is_ascii_alphabetic()));
-                    kept.push(' ');
-                    kept.push_str(after.trim_start_matches(|sign: char| sign.is_ascii()));
-                }
-                None => kept.push_str(word),
-            }
-            kept.push(' ');
+        let text = &text[..text.floor_char_boundary(SEARCHED_BYTES_MAX)];
+        let (mut kept, mut end) = (String::new(), 0);
+        for link in links::find_also_in_code(text).filter(|link| links::has_scheme(link.text)) {
+            kept.extend([&text[end..link.start], " "]);
+            end = link.end();
         }
+        kept.push_str(&text[end..]);
         Self(fold(&kept))
     }
 }

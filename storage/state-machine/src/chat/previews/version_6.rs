@@ -1,6 +1,6 @@
-//! Finds the link of a text that gets a preview.
+//! Finds the link that gets a preview at cluster version 6. Apply depends on it, so it never changes.
 
-const BYTES_MAX: usize = 2048;
+use super::LINK_BYTES_MAX;
 
 /// Returns the first `http` or `https` link that is not between backticks.
 pub(super) fn first(mut text: &str) -> Option<&str> {
@@ -13,7 +13,7 @@ pub(super) fn first(mut text: &str) -> Option<&str> {
             && let Some(found) = candidates.find(|it| it.starts_with("https://") || it.starts_with("http://"))
         {
             let link = until_end(found);
-            return (link.len() <= BYTES_MAX).then_some(link);
+            return (link.len() <= LINK_BYTES_MAX).then_some(link);
         }
         text = rest.trim_start_matches('`');
         match rest.len() - text.len() {
