@@ -45,6 +45,8 @@ pub(crate) struct MemoryReplica {
     topics: Mutex<BTreeMap<Topic, watch::Sender<u64>>>,
     /// The replicated clock. It advances only when a test advances it.
     elapsed_ms: AtomicU64,
+    /// The wall clock of the node and of its entries. While it is 0, the node has the real time, and entries a fixed one.
+    pub(crate) wall_ms: AtomicU64,
     status: Mutex<NodeStatus>,
     /// Injected errors. Each read or write fails with the next one, if there is any.
     faults: Mutex<VecDeque<ReplicaError>>,
@@ -153,6 +155,7 @@ impl MemoryReplica {
             files,
             topics: Mutex::default(),
             elapsed_ms: AtomicU64::new(elapsed_ms),
+            wall_ms: AtomicU64::new(0),
             status: Mutex::new(status),
             faults: Mutex::default(),
             write_faults: Mutex::default(),
@@ -282,7 +285,7 @@ impl MemoryReplica {
         let mut overlay = Overlay::new(state.clone());
         let meta = EntryMeta {
             elapsed_ms: self.elapsed_ms.load(Ordering::Relaxed),
-            wall_ms: 1_767_225_600_123,
+            wall_ms: self.wall_ms.load(Ordering::Relaxed).max(1_767_225_600_123),
         };
         let applied = envelopes
             .into_iter()
@@ -410,6 +413,13 @@ impl Replica for MemoryReplica {
 
     fn settings(&self) -> Option<&dyn NodeSettings> {
         Some(&AnySettings)
+    }
+
+    fn now(&self) -> jiff::Timestamp {
+        match self.wall_ms.load(Ordering::Relaxed) {
+            0 => jiff::Timestamp::now(),
+            ms => jiff::Timestamp::from_millisecond(ms as i64).unwrap(),
+        }
     }
 
     fn has_mail(&self) -> bool {

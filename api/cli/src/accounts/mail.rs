@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Args, Subcommand};
+use clap::{ArgGroup, Args, Subcommand};
 use quorate_client::Client;
-use quorate_client::wire::{MailStatus, NewMailServer, OwnEmail};
+use quorate_client::wire::{MailOutcome, MailStatus, NewMailOauth, NewMailServer, OwnEmail, RecentMail};
 use quorate_names::duration;
 use serde_json::json;
 
@@ -16,19 +16,32 @@ use crate::terminal::confirmation::Confirmation;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, escape_text};
 
+const PAGE_MAX: u32 = 100;
 const DAY: Duration = Duration::from_secs(86_400);
 
 const EXAMPLES: &str = "Examples:
   quorate mail set smtp.example.org --sender chat@example.org
-  quorate mail test ann@example.org";
+  quorate mail test ann@example.org
+  quorate mail list --state refused";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum Mail {
     /// Set the SMTP server for all nodes (admins only)
     Set(Box<SetServer>),
-    /// Show the SMTP server and the number of unsent mails (admins only)
+    /// Show the SMTP server, the number of unsent mails, and why they wait (admins only)
     Status,
+    /// List recent mails and what has become of them, the newest first (admins only)
+    List {
+        /// List only the mails in this state
+        #[arg(long, value_parser = ["waiting", "sent", "refused", "expired", "withdrawn"])]
+        state: Option<String>,
+        /// The most mails to list
+        #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
+        limit: u32,
+    },
+    /// End all pauses, and try the waiting mails at once (admins only)
+    Resume,
     /// Send a test mail, and say why if that fails (admins only)
     Test {
         /// The recipient
@@ -43,6 +56,9 @@ pub enum Mail {
         /// Whether you want digests of unread mentions and direct messages
         #[arg(long, value_name = "BOOL")]
         digests: Option<bool>,
+        /// Show this user's address instead, and who has vouched for it (admins only)
+        #[arg(long, value_name = "USER", conflicts_with_all = ["email", "digests"])]
+        of: Option<String>,
     },
     /// Confirm your address
     Confirm {
@@ -57,6 +73,7 @@ pub enum Mail {
 }
 
 #[derive(Debug, Args)]
+#[command(group(ArgGroup::new("secret").args(["password_file", "oauth_secret_file", "oauth_service_account"]).requires("login")))]
 pub struct SetServer {
     /// Name or IP address of the SMTP server
     host: String,
@@ -67,11 +84,32 @@ pub struct SetServer {
     #[arg(long, default_value = "starttls", value_parser = ["starttls", "tls", "none"])]
     security: String,
     /// User name for signing in to the SMTP server
-    #[arg(long, requires = "password_file")]
+    #[arg(long, requires = "secret")]
     login: Option<String>,
     /// File with the password for signing in to the SMTP server
-    #[arg(long, value_name = "FILE", requires = "login")]
+    #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
+    /// Sign in with OAuth, with access tokens from this URL
+    #[arg(long, value_name = "URL", requires = "secret", conflicts_with = "password_file")]
+    oauth_token_url: Option<String>,
+    /// The application's ID for OAuth
+    #[arg(long, value_name = "ID", requires = "oauth_secret_file")]
+    oauth_client_id: Option<String>,
+    /// File with the application's secret for OAuth
+    #[arg(long, value_name = "FILE", requires_all = ["oauth_client_id", "oauth_token_url"])]
+    oauth_secret_file: Option<PathBuf>,
+    /// File with the mailbox's refresh token, for Gmail
+    #[arg(long, value_name = "FILE", requires = "oauth_secret_file")]
+    oauth_refresh_token_file: Option<PathBuf>,
+    /// Sign in with the JSON file of a Google service account that has domain-wide delegation
+    #[arg(long, value_name = "FILE")]
+    oauth_service_account: Option<PathBuf>,
+    /// The scope for OAuth [default: that of Microsoft 365, or of Gmail for a service account]
+    #[arg(long, value_name = "SCOPE", requires = "secret", conflicts_with = "password_file")]
+    oauth_scope: Option<String>,
+    /// PEM file with the server's self-signed certificate, or with that of its authority
+    #[arg(long, value_name = "FILE")]
+    certificate: Option<PathBuf>,
     /// The address from which mails come
     #[arg(long)]
     sender: String,
@@ -94,7 +132,7 @@ impl Mail {
             }
             Self::Status => {
                 let status = client.mail_status().await?;
-                let mut text = escape_text(&describe_server(&status));
+                let mut text = Vec::from_iter(describe_server(&status).iter().map(|line| escape_text(line))).join("\n");
                 if status.server.is_none()
                     && let Ok(former) = client.data(FORMER_MAIL_KEY).await
                     && let Some(command) = former.value.as_str()
@@ -106,6 +144,11 @@ impl Mail {
                 }
                 return output.value(&status, || text);
             }
+            Self::List { state, limit } => return list(&client, state.as_deref(), limit, output).await,
+            Self::Resume => {
+                client.resume_mail().await?;
+                "the waiting mails are tried now; see `quorate mail status`"
+            }
             Self::Test { email } => {
                 client.test_mail(&email).await?;
                 "the server has taken the mail"
@@ -116,14 +159,17 @@ impl Mail {
                 forget_former_server(&client).await;
                 "e-mail is off"
             }
-            Self::Address { email, digests } => {
+            Self::Address { email, digests, of } => {
                 if let Some(email) = email {
                     client.change_email(&email).await?;
                 }
                 if let Some(wanted) = digests {
                     client.want_digests(wanted).await?;
                 }
-                let own = client.own_email().await?;
+                let own = match of {
+                    Some(user) => client.user_email(&user).await?,
+                    None => client.own_email().await?,
+                };
                 return output.value(&own, || escape_text(&describe_address(&own)));
             }
             Self::Confirm { link } => {
@@ -151,7 +197,15 @@ impl SetServer {
         let mut new = NewMailServer::default();
         (new.host, new.port, new.security) = (self.host, self.port, Some(self.security));
         (new.user, new.sender, new.base_url) = (self.login, self.sender, base_url);
-        new.password = self.password_file.as_deref().map(read_secret).transpose()?;
+        let read = |file: Option<PathBuf>| file.as_deref().map(read_secret).transpose();
+        (new.password, new.certificate) = (read(self.password_file)?, read(self.certificate)?);
+        let mut oauth = NewMailOauth::default();
+        (oauth.token_url, oauth.client_id, oauth.scope) =
+            (self.oauth_token_url, self.oauth_client_id, self.oauth_scope);
+        oauth.client_secret = read(self.oauth_secret_file)?;
+        oauth.refresh_token = read(self.oauth_refresh_token_file)?;
+        oauth.service_account = read(self.oauth_service_account)?;
+        new.oauth = Some(oauth).filter(|oauth| *oauth != NewMailOauth::default());
         new.digest_after_ms = Some(self.digest_after.as_millis() as u64);
         Ok(new)
     }
@@ -164,14 +218,65 @@ async fn forget_former_server(client: &Client) {
     }
 }
 
-fn describe_server(status: &MailStatus) -> String {
-    match &status.server {
-        None => "e-mail is off".to_owned(),
-        Some(it) => format!(
-            "{}:{} ({}), from {}, with links to {}; {} unsent",
-            it.host, it.port, it.security, it.sender, it.base_url, status.unsent
-        ),
+async fn list(client: &Client, state: Option<&str>, limit: u32, output: &Output) -> Result<(), Failure> {
+    let (mut mails, mut cursor) = (Vec::new(), None);
+    while let left @ 1.. = limit.saturating_sub(mails.len() as u32) {
+        let page = client
+            .recent_mails(state, left.min(PAGE_MAX), cursor.as_deref())
+            .await?;
+        mails.extend(page.mails);
+        cursor = page.next_cursor;
+        if cursor.is_none() {
+            break;
+        }
     }
+    let row = |mail: &RecentMail| {
+        let (email, outcome) = (mail.email.clone().unwrap_or_default(), describe_outcome(&mail.outcome));
+        vec![
+            mail.queued_at.clone(),
+            mail.purpose.clone(),
+            mail.user.clone(),
+            email,
+            outcome,
+        ]
+    };
+    let columns = ["queued", "purpose", "user", "to", "outcome"];
+    output.table(&json!({ "mails": mails }), &columns, || mails.iter().map(row).collect())
+}
+
+pub(super) fn describe_outcome(outcome: &MailOutcome) -> String {
+    let mut text = outcome.state.clone();
+    text.extend(outcome.paused.iter().map(|subject| format!(" for the {subject}")));
+    text.extend(outcome.reason.iter().map(|reason| format!(": {reason}")));
+    text
+}
+
+fn describe_server(status: &MailStatus) -> Vec<String> {
+    let Some(it) = &status.server else {
+        return vec!["e-mail is off".to_owned()];
+    };
+    let mut lines = vec![format!(
+        "{}:{} ({}), from {}, with links to {}; {} unsent",
+        it.host, it.port, it.security, it.sender, it.base_url, status.unsent
+    )];
+    lines
+        .extend((it.oauth.iter()).map(|oauth| format!("signs in with OAuth ({}) at {}", oauth.grant, oauth.token_url)));
+    if let Some(pause) = &status.pause {
+        lines.push(format!(
+            "the {} is paused since {}: {}",
+            pause.subject, pause.since, pause.reason
+        ));
+        lines.push(format!(
+            "the next attempt is at {}, or after `quorate mail resume`",
+            pause.retry_at
+        ));
+    } else if status.unsent > 0 {
+        lines.push("`quorate mail list --state waiting` shows why they wait".to_owned());
+    }
+    if status.paced {
+        lines.push("mails are sent slowly, because the server has complained about their rate".to_owned());
+    }
+    lines
 }
 
 fn describe_address(own: &OwnEmail) -> String {
@@ -181,9 +286,19 @@ fn describe_address(own: &OwnEmail) -> String {
         Some(email) => format!("{email} is not confirmed"),
     }];
     parts.extend(
+        own.vouched_by
+            .iter()
+            .map(|voucher| format!("vouched for by: {voucher}")),
+    );
+    parts.extend(
         own.pending
             .iter()
             .map(|email| format!("open the link that is sent to {email}")),
+    );
+    let outcome = own.confirmation.as_ref().map(describe_outcome);
+    parts.extend(outcome.map(|outcome| format!("the mail with the link is {outcome}")));
+    parts.extend(
+        (own.undeliverable.as_ref()).map(|why| format!("no digests are sent until you confirm an address ({why})")),
     );
     parts.push(format!("digests are {}", if own.digests { "on" } else { "off" }));
     parts.join("; ")

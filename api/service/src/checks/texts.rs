@@ -200,6 +200,7 @@ mod tests {
         "FreeFileSpace SetUndo ExpireDeletions ScheduleBackups UnscheduleBackups ClaimBackups NoteAccounts",
         "WaiveAccounts UpdateStrictPolicy PruneOwners ClaimCalls SetLinkPreviews RemoveLinkPreview MarkImported",
         "EndLogins PutRoomLevel SetInvitePolicy RevokeInviteLink AcceptInviteLink ArchiveRoom MarkUnread OpenNotes",
+        "SetMailAccess ReportMail ResumeMail",
         "CancelScheduled SetMailServer AdvanceMail ConfirmAddress RequestReset WantDigests Unsubscribe",
         "NoteAccessToken ChangePasswordKeepingDevices Approve ReserveUpload ConfirmTime ContinueWork ExpireTimers",
         "FinishDeletion PruneRows ChangeSettings UpdateWholePolicy DismissAdvice EraseMe WithdrawErasureRequest",

@@ -7,259 +7,397 @@ use std::collections::BTreeMap;
 use std::sync::Weak;
 use std::time::Duration;
 
-use prometheus::{IntCounterVec, IntGauge, Opts, Registry};
+use lettre::Message;
+use prometheus::{IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry};
 use quorate_state_machine::accounts::mail::outbox::{AdvanceMail, GetMailWork, GetUnsentMail, MailWork, Purpose};
-use quorate_state_machine::accounts::mail::server::Server;
+use quorate_state_machine::accounts::mail::pauses::{MailPauseRow, ReportMail, Subject};
+use quorate_state_machine::accounts::mail::server::{Server, Setting};
 use quorate_state_machine::chat::push::missed::{FindDigests, GetMissed};
-use quorate_state_machine::{Code, Revision, UserId};
+use quorate_state_machine::{Code, Command, Revision, UserId};
 use tokio::time::{Instant, sleep};
 
 use super::letters;
-use super::smtp::Connection;
+use super::oauth::TokenCache;
+use super::refusals::{Verdict, bounded, without_addresses};
+use super::schedule::Schedule;
+use super::smtp::{Connection, Failure};
 use crate::Service;
 use crate::auth::token;
 use crate::push::{PushError, propose, query_at_least};
 use crate::replica::{Level, RaftState};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-const SMTP_TIMEOUT: Duration = Duration::from_secs(30);
-/// The mails for one connection. The others wait for the next round.
+/// Each round reads the whole queue, which can be long during a pause.
+const PAUSED_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The mails of one round. Then the queue is read again, so that urgent mails go first.
 const BATCH_MAX: usize = 20;
-/// Waits double from a second up to these limits: after a failed connection, and after a refused mail.
-const SERVER_WAIT_MAX: Duration = Duration::from_secs(60);
-const MAIL_WAIT_MAX: Duration = Duration::from_secs(600);
-/// A mail that is refused permanently is still tried this often, for about an hour, because the cause may be a wrong
-/// setting.
-const REFUSALS_MAX: u32 = 15;
-
-#[derive(Default)]
-struct Backoff {
-    failures: u32,
-    until: Option<Instant>,
-}
-
-impl Backoff {
-    fn is_over(&self) -> bool {
-        self.until.is_none_or(|until| until <= Instant::now())
-    }
-
-    fn fail(&mut self, wait_max: Duration) {
-        self.until = Some(Instant::now() + Duration::from_secs(1 << self.failures.min(16)).min(wait_max));
-        self.failures += 1;
-    }
-}
-
-#[derive(Default)]
-struct Attempts {
-    token: Option<String>,
-    backoff: Backoff,
-    /// Set once the mail is sent or dropped, with how far a digest has reached. Only its removal is then tried again.
-    ended: Option<Option<Revision>>,
-}
+/// How long a connection stays open for further mails.
+const IDLE_MS_MAX: u64 = 2000;
+/// How long a mail waits after the cluster has failed to answer about it.
+const ERROR_WAIT_MS: u64 = 5000;
 
 /// What a leader remembers. The next leader starts without it.
 #[derive(Default)]
 struct Progress {
-    server: Backoff,
-    /// The setting under which the mails have failed.
-    setting: Option<Server>,
-    /// It holds only unsent mails, so the outbox bounds it.
-    mails: BTreeMap<u64, Attempts>,
+    /// The setting to which the schedule, the connection and the tokens belong.
+    setting: Option<Setting>,
+    schedule: Schedule,
+    line: Option<Line>,
+    tokens: TokenCache,
+    /// The commands that end mails, until the cluster has taken them. The outbox bounds them.
+    ended: BTreeMap<u64, Command>,
     /// The user with whom the search for digests continues, and when its last pass ended.
     next_user: UserId,
     searched_at: Option<Instant>,
 }
 
-pub(crate) struct Sender {
+struct Line {
+    connection: Connection,
+    used_at_ms: u64,
+    /// Whether a mail has ended on it.
+    has_progressed: bool,
+}
+
+struct Letter {
+    /// `None` if the address cannot be written in a header.
+    message: Option<Message>,
+    /// For a digest, the revision from which its text was made.
+    digested: Option<Revision>,
+}
+
+pub struct Sender {
     waiting: IntGauge,
+    paused: IntGaugeVec,
     outcomes: IntCounterVec,
     progress: Progress,
 }
 
 impl Sender {
-    pub(crate) fn new(registry: &Registry) -> Self {
+    pub fn new(registry: &Registry) -> Self {
         let waiting = IntGauge::new(
             "quorate_mail_waiting_seconds",
             "The age of the oldest unsent mail, on the leader.",
+        );
+        let paused = IntGaugeVec::new(
+            Opts::new(
+                "quorate_mail_paused_seconds",
+                "For how long the account or the connection has kept all mails waiting, on the leader.",
+            ),
+            &["subject"],
         );
         let outcomes = IntCounterVec::new(
             Opts::new("quorate_mails_total", "Attempts to send a mail, by outcome."),
             &["outcome"],
         );
-        let (waiting, outcomes) = (
+        let (waiting, paused, outcomes) = (
             waiting.expect("the name is valid"),
+            paused.expect("the names are valid"),
             outcomes.expect("the names are valid"),
         );
         registry
             .register(Box::new(waiting.clone()))
+            .and_then(|()| registry.register(Box::new(paused.clone())))
             .and_then(|()| registry.register(Box::new(outcomes.clone())))
             .expect("each router has its own registry");
         Self {
             waiting,
+            paused,
             outcomes,
             progress: Progress::default(),
         }
     }
 
     pub(crate) async fn run(mut self, service: Weak<Service>) {
+        let mut interval = POLL_INTERVAL;
         loop {
-            sleep(POLL_INTERVAL).await;
+            sleep(interval).await;
             let Some(service) = service.upgrade().filter(|service| !service.closing.is_cancelled()) else {
                 return;
             };
-            if !is_sending(&service) {
+            if !(service.replica.has_mail() && is_leader(&service)) {
                 self.progress = Progress::default();
                 self.waiting.set(0);
-            } else if self.progress.server.is_over()
-                && let Some(Err(error)) = service
-                    .closing
-                    .run_until_cancelled(Box::pin(self.round(&service)))
-                    .await
+                self.paused.reset();
+            } else if let Some(Err(error)) = service
+                .closing
+                .run_until_cancelled(Box::pin(self.round(&service)))
+                .await
             {
                 tracing::debug!(%error, "mail is delayed by an error");
             }
+            interval = match self.progress.schedule.is_paused(now_ms(&service)) {
+                true => PAUSED_POLL_INTERVAL,
+                false => POLL_INTERVAL,
+            };
         }
     }
 
-    async fn round(&mut self, service: &Service) -> Result<(), PushError> {
-        let wall_ms = service.replica.now().as_millisecond().unsigned_abs();
+    /// Does a bounded part of what is due by the replica's wall clock.
+    pub async fn round(&mut self, service: &Service) -> Result<(), PushError> {
+        let wall_ms = now_ms(service);
         let work = query_at_least(&service.replica, GetMailWork { wall_ms }, Level::Local, None).await?;
-        let oldest_ms = work.unsent.first().map_or(wall_ms, |(_, row)| row.queued_at_ms);
-        self.waiting.set((wall_ms.saturating_sub(oldest_ms) / 1000) as i64);
-        self.progress
-            .mails
-            .retain(|mail, _| work.unsent.binary_search_by_key(mail, |(mail, _)| *mail).is_ok());
-        if self.progress.setting.as_ref() != Some(&work.server) {
-            self.progress.setting = Some(work.server.clone());
-            for attempts in self.progress.mails.values_mut() {
-                attempts.backoff = Backoff::default();
-            }
-        }
+        self.follow(&work);
         // An error of one part does not stop the others.
-        let mut expired = Ok(());
-        if work.has_ended {
-            expired = advance(service, AdvanceMail::Expire).await;
-        }
+        let expired = self.expire(service, &work, wall_ms).await;
         let sent = self.send_batch(service, &work).await;
-        self.queue_digests(service, &work, wall_ms).await.and(sent).and(expired)
+        let mut stored = Ok(());
+        if work.takes_reports && self.progress.schedule.all != work.pauses {
+            let all = Box::new(self.progress.schedule.all.clone());
+            stored = advance(service, ReportMail::Paused(all)).await;
+        }
+        self.measure(&work, wall_ms);
+        let queued = self.queue_digests(service, &work, wall_ms).await;
+        queued.and(stored).and(sent).and(expired)
+    }
+
+    fn follow(&mut self, work: &MailWork) {
+        let progress = &mut self.progress;
+        if progress.setting.as_ref() != Some(&work.setting) || progress.schedule.all.turn != work.pauses.turn {
+            progress.setting = Some(work.setting.clone());
+            progress.schedule = Schedule::new(work.pauses.clone());
+            (progress.line, progress.tokens) = (None, TokenCache::default());
+        }
+        progress.schedule.follow(&work.unsent);
+        let is_unsent = |mail: &u64| work.unsent.binary_search_by_key(mail, |(mail, _)| *mail).is_ok();
+        progress.ended.retain(|mail, _| is_unsent(mail));
+    }
+
+    fn measure(&self, work: &MailWork, wall_ms: u64) {
+        let age_s = |at_ms: Option<u64>| at_ms.map_or(0, |at_ms| (wall_ms.saturating_sub(at_ms) / 1000) as i64);
+        self.waiting
+            .set(age_s(work.unsent.first().map(|(_, row)| row.queued_at_ms)));
+        let pause = self.progress.schedule.all.pause.as_ref();
+        for subject in [Subject::Account, Subject::Connection] {
+            let since_ms = pause.filter(|it| it.subject == subject).map(|it| it.since_ms);
+            self.paused.with_label_values(&[subject.name()]).set(age_s(since_ms));
+        }
+    }
+
+    /// Removes what has ended, but only after it has prolonged the mails that a pause holds back.
+    async fn expire(&self, service: &Service, work: &MailWork, wall_ms: u64) -> Result<(), PushError> {
+        let ending = self.progress.schedule.ending(&work.unsent, wall_ms);
+        if work.takes_reports && !ending.is_empty() {
+            advance(service, ReportMail::Prolong(ending)).await
+        } else if work.has_ended {
+            advance(service, AdvanceMail::Expire).await
+        } else {
+            Ok(())
+        }
     }
 
     async fn send_batch(&mut self, service: &Service, work: &MailWork) -> Result<(), PushError> {
-        let mut due = work.unsent.clone();
-        due.retain(|(mail, _)| self.progress.mails.get(mail).is_none_or(|it| it.backoff.is_over()));
-        // Mails that keep failing go last. A person is waiting for a reset or a confirmation.
-        let failures = |mail: &u64| self.progress.mails.get(mail).map_or(0, |it| it.backoff.failures);
-        due.sort_by_key(|(mail, row)| {
-            (
-                failures(mail),
-                matches!(row.purpose, Purpose::Invitation(_) | Purpose::Digest),
-            )
-        });
-        due.truncate(BATCH_MAX);
+        let due = self.progress.schedule.due(&work.unsent, now_ms(service));
         if due.is_empty() {
-            return Ok(());
+            self.rest(now_ms(service)).await;
         }
-        let mut connection = match Connection::open(&service.outgoing, &work.server, SMTP_TIMEOUT).await {
-            Ok(connection) => connection,
-            Err(cause) => {
-                tracing::warn!(cause, "failed to send mail");
-                self.outcomes.with_label_values(&["failed"]).inc();
-                self.progress.server.fail(SERVER_WAIT_MAX);
-                return Ok(());
-            }
-        };
-        self.progress.server = Backoff::default();
-        for (mail, row) in due {
-            if !is_sending(service) {
+        for (mail, row) in due.into_iter().take(BATCH_MAX) {
+            if !(is_leader(service) && self.progress.schedule.may_send(now_ms(service))) {
                 break;
             }
-            match Box::pin(self.send(service, &work.server, &mut connection, mail, row.user)).await {
-                Ok(true) => {}
-                Ok(false) => break,
-                Err(error) => {
-                    self.progress.mails.entry(mail).or_default().backoff.fail(MAIL_WAIT_MAX);
-                    return Err(error);
-                }
+            if let Err(error) = Box::pin(self.advance_mail(service, work, mail, row.user)).await {
+                self.progress.schedule.hold(mail, now_ms(service) + ERROR_WAIT_MS);
+                return Err(error);
             }
         }
-        connection.close().await;
         Ok(())
     }
 
-    /// Makes one attempt. Returns whether the connection can still be used.
-    async fn send(
+    /// Closes an idle connection, and forgets the failures before it.
+    async fn rest(&mut self, now_ms: u64) {
+        let Progress { line, schedule, .. } = &mut self.progress;
+        if let Some(line) = line.take_if(|line| line.used_at_ms.abs_diff(now_ms) > IDLE_MS_MAX) {
+            line.connection.close().await;
+        }
+        if line.is_none() && !schedule.is_paused(now_ms) {
+            schedule.all = MailPauseRow {
+                pause: None,
+                failures: 0,
+                ..schedule.all
+            };
+        }
+    }
+
+    async fn advance_mail(
         &mut self,
         service: &Service,
-        server: &Server,
-        connection: &mut Connection,
+        work: &MailWork,
         mail: u64,
         user: UserId,
-    ) -> Result<bool, PushError> {
-        let replica = &service.replica;
-        if let Some(digested) = self.progress.mails.get(&mail).and_then(|it| it.ended) {
-            return finish(service, mail, digested).await.map(|()| true);
+    ) -> Result<(), PushError> {
+        if !self.progress.ended.contains_key(&mail)
+            && let Some(end) = self.attempt(service, work, mail, user).await?
+        {
+            self.progress.ended.insert(mail, end);
         }
-        let Some((row, name)) = query_at_least(replica, GetUnsentMail(mail), Level::Linearizable, None).await? else {
-            return finish(service, mail, None).await.map(|()| true);
+        match self.progress.ended.get(&mail) {
+            Some(end) => propose(&service.replica, end.clone()).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Tries to send a mail. Returns the command that ends it, unless it must wait.
+    async fn attempt(
+        &mut self,
+        service: &Service,
+        work: &MailWork,
+        mail: u64,
+        user: UserId,
+    ) -> Result<Option<Command>, PushError> {
+        let finish = |digested| Some(AdvanceMail::Finish { mail, digested }.into());
+        let Some((row, _)) = query_at_least(&service.replica, GetUnsentMail(mail), Level::Local, None).await? else {
+            return Ok(finish(None));
         };
-        let (mut missed, mut digested) = (Vec::new(), None);
-        if row.purpose == Purpose::Digest {
-            let (found, through) = query_at_least(replica, GetMissed(user), Level::Local, None).await?;
-            if found.is_empty() {
-                return finish(service, mail, None).await.map(|()| true);
-            }
-            (missed, digested) = (found, Some(through));
+        if self
+            .progress
+            .schedule
+            .hold_for_recipient(mail, &row.address, now_ms(service))
+        {
+            return Ok(None);
         }
-        let attempts = self.progress.mails.entry(mail).or_default();
-        if attempts.token.is_none() {
-            let new = token::for_mail();
-            advance(
-                service,
-                AdvanceMail::AddToken {
-                    mail,
-                    token: token::hash(&new),
-                },
-            )
-            .await?;
-            attempts.token = Some(new);
-        }
-        let outcome = match letters::write(
-            server,
-            &row,
-            &name,
-            attempts.token.as_deref().unwrap_or_default(),
-            &missed,
-        ) {
-            None => "dropped",
-            Some(message) => match connection.send(&message).await {
-                Ok(()) => "sent",
-                Err(failure) => {
-                    attempts.backoff.fail(MAIL_WAIT_MAX);
-                    let is_final = failure.has_no_recipient()
-                        || (failure.is_permanent
-                            && !failure.concerns_all_mails()
-                            && attempts.backoff.failures >= REFUSALS_MAX);
-                    tracing::warn!(
-                        user = user.0,
-                        code = failure.code.as_deref(),
-                        is_final,
-                        "failed to send mail"
-                    );
-                    if is_final { "dropped" } else { "failed" }
-                }
+        let Some(mut line) = self.connect(service, &work.setting).await else {
+            return Ok(None);
+        };
+        let letter = write(service, &work.setting.server, mail, user).await;
+        let Ok(Some(Letter { message, digested })) = letter else {
+            self.progress.line = Some(line);
+            return letter.map(|_| finish(None));
+        };
+        let mut sent = match message {
+            Some(message) => line.connection.send(&message).await,
+            None => Err(Failure::new(Verdict::NoRecipient, "the address is not valid")),
+        };
+        if let Err(
+            failure @ Failure {
+                code: Some(_),
+                verdict: Verdict::Account | Verdict::Connection,
+                ..
             },
+        ) = &mut sent
+            && self.progress.schedule.is_singled_out(mail, line.has_progressed)
+        {
+            failure.verdict = Verdict::Later;
+        }
+        let verdict = sent.as_ref().err().map(|failure| failure.verdict);
+        line.has_progressed |= matches!(verdict, None | Some(Verdict::NoRecipient));
+        self.progress.schedule.note_attempt(now_ms(service));
+        let report = match sent {
+            Ok(()) => {
+                self.keep(service, line);
+                ReportMail::Sent { mail, digested }
+            }
+            Err(failure)
+                if matches!(
+                    failure.verdict,
+                    Verdict::NoRecipient | Verdict::Later | Verdict::Refused
+                ) =>
+            {
+                self.go_on_after(service, line, &failure).await;
+                self.report_refusal(service, mail, &row.address, &failure, digested)
+            }
+            Err(mut failure) => {
+                // The reason is shown beside other people's mails, and outlasts this one.
+                failure.reason = bounded(&without_addresses(&failure.reason));
+                self.pause(service, &failure, Some(mail), line.has_progressed);
+                line.connection.close().await;
+                return Ok(None);
+            }
+        };
+        let (outcome, has_ended) = match report {
+            ReportMail::Sent { .. } => ("sent", true),
+            ReportMail::Refused { .. } => ("dropped", true),
+            _ => ("failed", false),
         };
         self.outcomes.with_label_values(&[outcome]).inc();
-        if outcome != "failed" {
-            attempts.ended = Some(digested);
-            finish(service, mail, digested).await?;
+        match (has_ended, work.takes_reports) {
+            (true, true) => Ok(Some(report.into())),
+            (true, false) => Ok(finish(digested)),
+            (false, true) => advance(service, report).await.map(|()| None),
+            (false, false) => Ok(None),
         }
-        Ok(outcome == "sent")
+    }
+
+    /// Returns the open connection or a new one. If there is none, all mails are paused.
+    async fn connect(&mut self, service: &Service, setting: &Setting) -> Option<Line> {
+        if let Some(line) = self.progress.line.take() {
+            return Some(line);
+        }
+        match Connection::open(&service.outgoing, setting, &mut self.progress.tokens, now_ms(service)).await {
+            Ok(connection) => Some(Line {
+                connection,
+                used_at_ms: now_ms(service),
+                has_progressed: false,
+            }),
+            Err(failure) => {
+                tracing::warn!(cause = failure.reason, "failed to connect to the SMTP server");
+                self.pause(service, &failure, None, false);
+                None
+            }
+        }
+    }
+
+    /// Keeps a connection that has just worked.
+    fn keep(&mut self, service: &Service, mut line: Line) {
+        line.used_at_ms = now_ms(service);
+        self.progress.line = Some(line);
+        self.progress.schedule.all.pause = None;
+    }
+
+    /// Keeps the connection after the refusal of one mail. If the server ends it, the next one has to wait.
+    async fn go_on_after(&mut self, service: &Service, mut line: Line, refusal: &Failure) {
+        if line.connection.reset().await {
+            return self.keep(service, line);
+        }
+        let reason = without_addresses(&format!(
+            "the server has ended the connection after: {}",
+            refusal.reason
+        ));
+        self.pause(
+            service,
+            &Failure::new(Verdict::Reconnect, &reason),
+            None,
+            line.has_progressed,
+        );
+    }
+
+    fn pause(&mut self, service: &Service, failure: &Failure, during: Option<u64>, has_progressed: bool) {
+        tracing::warn!(code = failure.code, verdict = ?failure.verdict, "failed to send mail");
+        self.outcomes.with_label_values(&["failed"]).inc();
+        self.progress
+            .schedule
+            .pause(failure, during, has_progressed, now_ms(service));
+    }
+
+    fn report_refusal(
+        &mut self,
+        service: &Service,
+        mail: u64,
+        address: &str,
+        failure: &Failure,
+        digested: Option<Revision>,
+    ) -> ReportMail {
+        tracing::warn!(mail, code = failure.code, verdict = ?failure.verdict, "failed to send mail");
+        let reason = bounded(&without_addresses(&failure.reason));
+        match self
+            .progress
+            .schedule
+            .defer(mail, address, failure.verdict, now_ms(service))
+        {
+            Some(retry) => ReportMail::Deferred { mail, reason, retry },
+            None => ReportMail::Refused {
+                mail,
+                reason,
+                is_address_dead: failure.verdict == Verdict::NoRecipient,
+                digested,
+            },
+        }
     }
 
     /// Takes one step of the pass over all users.
     async fn queue_digests(&mut self, service: &Service, work: &MailWork, wall_ms: u64) -> Result<(), PushError> {
-        let (progress, after) = (&mut self.progress, Duration::from_millis(work.server.digest_after_ms));
+        let (progress, after) = (
+            &mut self.progress,
+            Duration::from_millis(work.setting.server.digest_after_ms),
+        );
         if after.is_zero() || progress.searched_at.is_some_and(|at| at.elapsed() < after / 4) {
             return Ok(());
         }
@@ -289,14 +427,36 @@ impl Sender {
     }
 }
 
-fn is_sending(service: &Service) -> bool {
-    service.replica.has_mail() && service.replica.status().state == RaftState::Leader
+/// Makes a new link for a mail, and writes the mail. Returns `None` if it must not be sent any longer.
+async fn write(service: &Service, server: &Server, mail: u64, user: UserId) -> Result<Option<Letter>, PushError> {
+    let (replica, link) = (&service.replica, token::for_mail());
+    let token = token::hash(&link);
+    // This may move the end of the link, which the letter names.
+    advance(service, AdvanceMail::AddToken { mail, token }).await?;
+    let Some((row, name)) = query_at_least(replica, GetUnsentMail(mail), Level::Linearizable, None).await? else {
+        return Ok(None);
+    };
+    let (mut missed, mut digested) = (Vec::new(), None);
+    if row.purpose == Purpose::Digest {
+        let (found, through) = query_at_least(replica, GetMissed(user), Level::Local, None).await?;
+        if found.is_empty() {
+            return Ok(None);
+        }
+        (missed, digested) = (found, Some(through));
+    }
+    let reader = letters::reader(service, &row, user).await?;
+    let message = letters::write(server, &row, (&name, &reader), &link, &missed);
+    Ok(Some(Letter { message, digested }))
 }
 
-async fn advance(service: &Service, step: AdvanceMail) -> Result<(), PushError> {
+fn is_leader(service: &Service) -> bool {
+    service.replica.status().state == RaftState::Leader
+}
+
+pub(super) fn now_ms(service: &Service) -> u64 {
+    service.replica.now().as_millisecond().unsigned_abs()
+}
+
+async fn advance(service: &Service, step: impl Into<Command>) -> Result<(), PushError> {
     propose(&service.replica, step.into()).await
-}
-
-async fn finish(service: &Service, mail: u64, digested: Option<Revision>) -> Result<(), PushError> {
-    advance(service, AdvanceMail::Finish { mail, digested }).await
 }

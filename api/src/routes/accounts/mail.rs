@@ -1,4 +1,4 @@
-//! Routes for e-mail: the SMTP server, a user's address, forgotten passwords and digests.
+//! Routes for e-mail: a user's address, forgotten passwords and digests.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -6,23 +6,23 @@ use quorate_client::wire;
 use quorate_service::auth::token;
 use quorate_service::context::Request;
 use quorate_service::error::Kind;
-use quorate_service::mail;
-use quorate_state_machine::accounts::mail::addresses::{self, ChangeAddress, ConfirmAddress, GetAddress, OwnAddress};
+use quorate_state_machine::Code;
+use quorate_state_machine::accounts::mail::addresses::{
+    self, ChangeAddress, ConfirmAddress, GetAddress, GetAddressOf, OwnAddress,
+};
 use quorate_state_machine::accounts::mail::digests::{Unsubscribe, WantDigests};
 use quorate_state_machine::accounts::mail::links::RequestReset;
-use quorate_state_machine::accounts::mail::server::{GetMailServer, Login, Security, Server, SetMailServer};
-use quorate_state_machine::{Code, fields};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use crate::http::checks;
 use crate::http::operation::{Operation, RatePolicy};
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::routes::Table;
 
-const DIGEST_AFTER_MS: u64 = 15 * 60 * 1000;
-const REFUSALS: &[Code] = &[Code::Forbidden, Code::Conflict];
+pub(super) const REFUSALS: &[Code] = &[Code::Forbidden, Code::Conflict];
 const TOKEN: &str = "The token from the unsubscribe link in a digest mail.";
 
 #[derive(Deserialize, JsonSchema)]
@@ -45,29 +45,6 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::probe(wire::GET_MAIL_SUPPORT, "Tell whether the cluster sends e-mail")
                 .description("Needs no token."),
             support,
-        )
-        .add(
-            Operation::new(wire::GET_MAIL_SERVER, "Show the SMTP server")
-                .description("For admins and root.")
-                .errors(&[Code::Forbidden]),
-            get_server,
-        )
-        .add(
-            repeatable(Operation::new(wire::PUT_MAIL_SERVER, "Set the SMTP server"))
-                .description("For admins and root."),
-            put_server,
-        )
-        .add(
-            repeatable(Operation::new(wire::DELETE_MAIL_SERVER, "Turn e-mail off")).description(
-                "For admins and root. Drops unsent mails, and invalidates the links in mails that were already sent.",
-            ),
-            delete_server,
-        )
-        .add(
-            Operation::ephemeral(wire::TEST_MAIL, "Send a test mail")
-                .description("For admins and root. If the mail cannot be sent, the response is 409 and says why.")
-                .errors(REFUSALS),
-            try_out,
         )
         .add(
             repeatable(Operation::new(
@@ -103,6 +80,15 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(
+                wire::GET_USER_EMAIL,
+                "Show a user's e-mail address, and who has vouched for it",
+            )
+            .description("For that user, admins and root.")
+            .errors(&[Code::Forbidden]),
+            get_of_user,
+        )
+        .add(
+            Operation::new(
                 wire::CHANGE_EMAIL,
                 "Mail a confirmation link to the caller's new e-mail address",
             )
@@ -132,7 +118,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
 }
 
-fn refused(code: Code, why: &str) -> Problem {
+pub(super) fn refused(code: Code, why: &str) -> Problem {
     Problem::new(Kind::Refused(code), why.to_owned())
 }
 
@@ -143,77 +129,13 @@ async fn support(call: Call) -> Result<Response, Problem> {
     reply::json(StatusCode::OK, &shown)
 }
 
-async fn get_server(call: Call) -> Result<Response, Problem> {
-    let read = call.read(call.read_intent(&call.params()?)?, GetMailServer).await?;
-    let mut status = wire::MailStatus::default();
-    if let Some(row) = read.answer {
-        let (mut shown, server) = (wire::MailServer::default(), row.server);
-        let security = match server.security {
-            Security::Tls => "tls",
-            Security::StartTls => "starttls",
-            Security::Plain => "none",
-        };
-        (shown.host, shown.port, shown.security) = (server.host, server.port, security.to_owned());
-        (shown.user, shown.sender) = (server.login.map(|login| login.user), server.from);
-        (shown.base_url, shown.digest_after_ms) = (server.base_url, server.digest_after_ms);
-        (status.server, status.unsent) = (Some(shown), row.unsent);
-    }
-    Ok(reply::json(StatusCode::OK, &status)?.with_position(read.position))
-}
-
-async fn put_server(call: Call) -> Result<Response, Problem> {
-    let new: wire::NewMailServer = call.json()?;
-    let intent = call.write_intent()?;
-    let (security, port) = match new.security.as_deref() {
-        None | Some("starttls") => (Security::StartTls, 587),
-        Some("tls") => (Security::Tls, 465),
-        Some("none") => (Security::Plain, 25),
-        Some(_) => return Err(refused(Code::BadRequest, "security must be starttls, tls or none")),
-    };
-    if new.user.is_some() != new.password.is_some() {
-        return Err(refused(Code::BadRequest, "give both user and password, or neither"));
-    }
-    let mut server = Server {
-        host: new.host,
-        port: new.port.unwrap_or(port),
-        security,
-        login: new
-            .user
-            .zip(new.password)
-            .map(|(user, password)| Login { user, password }),
-        from: new.sender,
-        base_url: new.base_url,
-        digest_after_ms: new.digest_after_ms.unwrap_or(DIGEST_AFTER_MS),
-    };
-    server.check().map_err(Problem::refused)?;
-    mail::check(&mut server).map_err(|why| refused(Code::BadRequest, why))?;
-    call.write_no_content(intent, SetMailServer(Some(Box::new(server))))
-        .await
-}
-
-async fn delete_server(call: Call) -> Result<Response, Problem> {
-    call.write_no_content(call.write_intent()?, SetMailServer(None)).await
-}
-
-async fn try_out(call: Call) -> Result<Response, Problem> {
-    let to: wire::MailRecipient = call.json()?;
-    let intent = call.read_intent(&call.params()?)?;
-    addresses::check(&to.email).map_err(Problem::refused)?;
-    let setting = call.read(intent, GetMailServer).await?.answer;
-    let setting = setting.ok_or_else(|| refused(Code::Conflict, "no SMTP server is set"))?;
-    let sent = mail::test(&call.app, &setting.server, &to.email).await;
-    sent.map_err(|why| refused(Code::Conflict, &why))?;
-    Ok(reply::empty(StatusCode::NO_CONTENT))
-}
-
 async fn request_reset(call: Call) -> Result<Response, Problem> {
     let to: ResetRecipient = call.json()?;
-    let (intent, email) = (call.write_intent()?, to.email.trim());
-    fields::email(email).map_err(Problem::refused)?;
+    let (intent, email) = (call.write_intent()?, checks::address(&to.email)?);
     let intent = call.admit_sign_in(intent).await?;
     call.app.sign_ins.check(Request::address(&call), "mail reset")?;
     // Every request is proposed, so that its duration does not reveal an account.
-    call.write_no_content(intent, RequestReset(addresses::hash(email)))
+    call.write_no_content(intent, RequestReset(addresses::hash(&email)))
         .await
 }
 
@@ -243,18 +165,27 @@ async fn get_own(call: Call) -> Result<Response, Problem> {
     Ok(reply::json(StatusCode::OK, &render(read.answer))?.with_position(read.position))
 }
 
+async fn get_of_user(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let read = call.read(intent, GetAddressOf(call.name("user")?)).await?;
+    Ok(reply::json(StatusCode::OK, &render(read.answer))?.with_position(read.position))
+}
+
 pub(super) fn render(own: OwnAddress) -> wire::OwnEmail {
     let mut shown = wire::OwnEmail::default();
     (shown.email, shown.confirmed) = (own.address, own.is_confirmed);
+    shown.vouched_by = own.voucher.map(|voucher| voucher.name().to_owned());
     (shown.pending, shown.digests) = (own.pending, own.wants_digests);
+    shown.confirmation = own.confirmation.map(super::mail_server::render_outcome);
+    shown.undeliverable = own.undeliverable;
     shown
 }
 
 async fn change(call: Call) -> Result<Response, Problem> {
     let to: wire::MailRecipient = call.json()?;
     let intent = call.write_intent()?;
-    addresses::check(&to.email).map_err(Problem::refused)?;
-    call.write_no_content(intent, ChangeAddress(to.email)).await
+    let address = checks::recipient(&to.email)?;
+    call.write_no_content(intent, ChangeAddress(address)).await
 }
 
 async fn confirm(call: Call) -> Result<Response, Problem> {

@@ -1,5 +1,10 @@
 //! Tests e-mail against an SMTP server on loopback.
 
+mod outcomes;
+mod provider;
+mod sign_in;
+mod wording;
+
 use std::sync::atomic::Ordering;
 
 use quorate_api::ApiConfig;
@@ -355,4 +360,35 @@ async fn a_sign_up_neither_reveals_nor_blocks_the_account_of_its_address() {
             .await;
         assert_eq!(reply.json()["user"].as_str(), user);
     }
+}
+
+#[tokio::test]
+async fn every_route_takes_an_international_domain() {
+    let (mut world, stored) = (World::new().await, "ute@xn--mller-kva.example");
+    let typed = json!({"email": " ute@müller.example "});
+    let account = json!({"user": "ute", "email": typed["email"]});
+    assert_eq!(world.ok("root POST /v1/users", account).await.json()["email"], stored);
+    world.ok("root PUT /v1/users/ute/imported", typed.clone()).await;
+    world.ok("root PATCH /v1/users/ute", typed.clone()).await;
+    let voucher = |reply: Reply| reply.json()["vouched_by"].clone();
+    assert_eq!(voucher(world.node.get("/v1/users/ute/email").await), "import");
+
+    world.ok("root POST /v1/invite-links/mail", typed.clone()).await;
+    let sign_up = json!({"token": token(&world.next(stored).await), "user": "ute", "password": "correct horse"});
+    world.ok("root POST /v1/invite-links/sign-up", sign_up).await;
+    assert_eq!(voucher(world.ok("ute GET /v1/me/email", Value::Null).await), "owner");
+    let sign_in = json!({"user": "ute@MÜLLER.example", "password": "correct horse"});
+    world.node.post("/v1/sessions", sign_in).await.expect(201);
+
+    for request in [
+        "root POST /v1/mail/password-resets",
+        "root POST /v1/mail/test",
+        "ute PUT /v1/me/email",
+    ] {
+        world.ok(request, typed.clone()).await;
+        world.next(stored).await;
+    }
+    let refused = world.ask("ute PUT /v1/me/email", json!({"email": "jörg@a.test"})).await;
+    let detail = refused.problem(400, "bad_request")["detail"].clone();
+    assert_eq!(detail, "email: the address has the letter ö before the @");
 }

@@ -25,7 +25,8 @@ const NEED_A_DEVICE: [(&str, &str); 10] = [
 ];
 
 /// The operations whose valid request needs an SMTP server or a mail. `accounts::mail` has them.
-const NEED_MAIL: [(&str, &str); 6] = [
+const NEED_MAIL: [(&str, &str); 7] = [
+    ("POST", "/v1/mail/resume"),
     ("POST", "/v1/mail/test"),
     ("POST", "/v1/mail/password-resets"),
     ("GET", "/v1/mail/unsubscribe/{token}"),

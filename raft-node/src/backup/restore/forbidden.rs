@@ -125,7 +125,9 @@ fn receivers(view: &dyn View) -> Result<Vec<Needed>, Fatal> {
     let command =
         query_as_root(view, GetData { key })?.and_then(|data| serde_json::from_str::<String>(&data.value).ok());
     let former = command.as_deref().and_then(host_in).map(str::to_owned);
-    let present = query_as_root(view, GetMailServer)?.flatten().map(|row| row.server.host);
+    let present = query_as_root(view, GetMailServer)?
+        .flatten()
+        .map(|it| it.setting.server.host);
     Ok(present
         .or(former)
         .map(|host| ("mail", host))

@@ -1,4 +1,4 @@
-//! A new epoch removes the SMTP server. A restore keeps the command that sets it again, without the password.
+//! A new epoch removes the SMTP server. A restore keeps the command that sets it again, without the secrets.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use quorate_cli::terminal::exit::Failure;
 use quorate_cli::terminal::output::quote_for_shell;
 use quorate_names::duration;
 use quorate_state_machine::PutData;
-use quorate_state_machine::accounts::mail::server::{GetMailServer, Security, Server};
+use quorate_state_machine::accounts::mail::server::{GetMailServer, Oauth, OauthGrant, Security, Setting};
 use quorate_storage::state::{RocksState, StateStore};
 use serde_json::json;
 
@@ -17,7 +17,7 @@ use crate::consensus::internal_command::query_as_root;
 /// Returns the command, if the state has a server. Call it before the new epoch begins.
 pub(super) fn read(state: &RocksState) -> Result<Option<String>, Failure> {
     let row = state.read_once(|view| query_as_root(view, GetMailServer));
-    Ok(row.map_err(Failure::local)?.flatten().map(|row| command(&row.server)))
+    Ok(row.map_err(Failure::local)?.flatten().map(|it| command(&it.setting)))
 }
 
 pub(super) fn keep(state: &RocksState, command: &str) -> Result<(), Failure> {
@@ -37,7 +37,7 @@ pub(super) fn host_in(command: &str) -> Option<&str> {
     )
 }
 
-fn command(server: &Server) -> String {
+fn command(Setting { server, access }: &Setting) -> String {
     let security = match server.security {
         Security::Tls => "tls",
         Security::StartTls => "starttls",
@@ -45,12 +45,33 @@ fn command(server: &Server) -> String {
     };
     let login = server.login.as_ref().map(|login| quote_for_shell(&login.user));
     format!(
-        "quorate mail set {} --port {} --security {security} --sender {} --base-url {} --digest-after {}{}",
+        "quorate mail set {} --port {} --security {security} --sender {} --base-url {} --digest-after {}{}{}{}",
         quote_for_shell(&server.host),
         server.port,
         quote_for_shell(&server.from),
         quote_for_shell(&server.base_url),
         duration::format(Duration::from_millis(server.digest_after_ms)),
-        login.map_or(String::new(), |user| format!(" --login {user} --password-file FILE"))
+        login.map_or(String::new(), |user| format!(" --login {user} --password-file FILE")),
+        access.oauth.as_ref().map_or(String::new(), oauth_flags),
+        access.certificate.as_ref().map_or("", |_| " --certificate FILE")
+    )
+}
+
+fn oauth_flags(oauth: &Oauth) -> String {
+    let client = format!(
+        "--oauth-client-id {} --oauth-secret-file FILE",
+        quote_for_shell(&oauth.client_id)
+    );
+    let grant = match oauth.grant {
+        OauthGrant::ClientCredentials { .. } => client,
+        OauthGrant::RefreshToken { .. } => client + " --oauth-refresh-token-file FILE",
+        OauthGrant::ServiceAccount { .. } => "--oauth-service-account FILE".to_owned(),
+    };
+    let scope = oauth.scope.as_deref().map(quote_for_shell);
+    format!(
+        " --login {} --oauth-token-url {} {grant}{}",
+        quote_for_shell(&oauth.user),
+        quote_for_shell(&oauth.token_url),
+        scope.map_or(String::new(), |scope| format!(" --oauth-scope {scope}"))
     )
 }

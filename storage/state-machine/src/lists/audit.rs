@@ -169,6 +169,8 @@ actions! {
     RequestBase = "backup.now";
     #[doc(hidden)]
     TakeOverPlace = "backup.take_over";
+    #[doc(hidden)]
+    ResumeMail = "mail.resume";
 }
 
 impl AuditAction {

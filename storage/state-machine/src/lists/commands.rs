@@ -19,7 +19,8 @@ use crate::accounts::mail::addresses::{ChangeAddress, ConfirmAddress};
 use crate::accounts::mail::digests::{Unsubscribe, WantDigests};
 use crate::accounts::mail::links::RequestReset;
 use crate::accounts::mail::outbox::AdvanceMail;
-use crate::accounts::mail::server::SetMailServer;
+use crate::accounts::mail::pauses::{ReportMail, ResumeMail};
+use crate::accounts::mail::server::{SetMailAccess, SetMailServer};
 use crate::accounts::mail::sign_up::SignUp;
 use crate::accounts::one_time::KeepSignInKey;
 use crate::accounts::password_reset::{AllowPassword, SetPassword};
@@ -561,6 +562,12 @@ commands! {
     UpdatePreferences -> Changed, keyed;
     #[doc(hidden)]
     RegisterForAllEvents -> Changed, keyed;
+    #[doc(hidden)]
+    SetMailAccess -> Changed, once;
+    #[doc(hidden)]
+    ReportMail -> Changed, once;
+    #[doc(hidden)]
+    ResumeMail -> Changed, once;
 }
 
 impl Command {

@@ -152,11 +152,31 @@ fn check_capacity(examination: &Examination, found: &mut Findings) {
 
 fn check_mail(node: &Node, found: &mut Findings) {
     let waiting = node.metrics.value("quorate_mail_waiting_seconds");
-    if let Some(seconds) = waiting.filter(|seconds| *seconds > MAIL_WAIT_MAX_S) {
+    // A refused account needs an admin or many hours, while a connection often comes back by itself.
+    let mut pauses = node.metrics.all("quorate_mail_paused_seconds");
+    let pause = pauses.find(|it| {
+        it.value
+            > if it.label("subject") == "account" {
+                0.0
+            } else {
+                MAIL_WAIT_MAX_S
+            }
+    });
+    if let Some(pause) = pause {
+        let cause = match pause.label("subject") {
+            "account" => "the SMTP server refuses or limits the account",
+            _ => "the connection to the SMTP server fails",
+        };
+        found.add(
+            "mail",
+            format!("all mails wait, because {cause}"),
+            "`quorate mail status` shows the server's reason. Once it is mended, run `quorate mail resume`.",
+        );
+    } else if let Some(seconds) = waiting.filter(|seconds| *seconds > MAIL_WAIT_MAX_S) {
         found.add(
             "mail",
             format!("a mail has been waiting for {:.0} minutes", seconds / 60.0),
-            "Run `quorate mail test ADDRESS`, or search the node's log for `failed to send mail`.",
+            "`quorate mail list --state waiting` shows why. You can also run `quorate mail test ADDRESS`.",
         );
     }
 }

@@ -88,6 +88,10 @@ pub struct InviteLink {
     pub uses: u32,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub uses_max: Option<u32>,
+    /// What has become of the latest mail with this link.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "super::MailOutcome")]
+    pub mail: Option<super::MailOutcome>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

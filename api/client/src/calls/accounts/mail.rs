@@ -30,12 +30,12 @@ pub struct NewMailServer {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", regex(pattern = r"^(starttls|tls|none)$"), example = &"starttls")]
     pub security: Option<String>,
-    /// Required with `password`. It cannot be combined with the security `none`.
+    /// Required with `password` or `oauth`. It cannot be combined with the security `none`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = 512), regex(pattern = schema::LABEL_PATTERN))]
     #[schemars(extend("format" = "quorate-mail-login"))]
     pub user: Option<String>,
-    /// Required with `user`. It is never shown again.
+    /// Required with `user`, unless there is `oauth`. It is never shown again.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String", length(max = 512), regex(pattern = schema::LABEL_PATTERN))]
     #[schemars(extend("format" = "quorate-mail-login"))]
@@ -51,9 +51,45 @@ pub struct NewMailServer {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "u64", range(max = 86_400_000))]
     pub digest_after_ms: Option<u64>,
+    /// Signs `user` in with OAuth instead of a password. Needs cluster version 7.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "NewMailOauth")]
+    pub oauth: Option<NewMailOauth>,
+    /// The server's self-signed certificate, or that of its authority, in PEM. Needs cluster version 7.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub certificate: Option<String>,
 }
 
-/// Omits the password.
+/// How to get access tokens. Give `token_url`, `client_id` and `client_secret`, and for Gmail also `refresh_token`. Or
+/// give `service_account`. The secrets are never shown again.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NewMailOauth {
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String", length(max = 512), regex(pattern = schema::LABEL_PATTERN))]
+    pub token_url: Option<String>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String", length(max = 512), regex(pattern = schema::LABEL_PATTERN))]
+    pub client_id: Option<String>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String", length(max = 8192), regex(pattern = schema::LABEL_PATTERN))]
+    pub client_secret: Option<String>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String", length(max = 8192), regex(pattern = schema::LABEL_PATTERN))]
+    pub refresh_token: Option<String>,
+    /// The JSON file of a Google service account with domain-wide delegation.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub service_account: Option<String>,
+    /// Defaults to Microsoft 365's scope for client credentials, and to Gmail's for a service account.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String", length(max = 512), regex(pattern = schema::LABEL_PATTERN))]
+    pub scope: Option<String>,
+}
+
+/// Omits the secrets.
 impl std::fmt::Debug for NewMailServer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("NewMailServer")
@@ -71,6 +107,74 @@ pub struct MailStatus {
     pub server: Option<MailServer>,
     /// The number of mails that wait to be sent.
     pub unsent: u64,
+    /// Present while all mails wait.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "MailPause")]
+    pub pause: Option<MailPause>,
+    /// Whether mails are sent slowly, because the server has complained about their rate.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub paced: bool,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct MailPause {
+    /// `account` or `connection`.
+    pub subject: String,
+    /// The server's answer, or why there was none.
+    pub reason: String,
+    #[schemars(with = "schema::Time")]
+    pub since: String,
+    #[schemars(with = "schema::Time")]
+    pub retry_at: String,
+}
+
+/// What has become of a mail.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct MailOutcome {
+    /// `waiting`, `sent` (the SMTP server has taken it), `refused`, `expired`, or `withdrawn` if it was no longer needed.
+    pub state: String,
+    /// When the mail got this state, or was last refused.
+    #[schemars(with = "schema::Time")]
+    pub at: String,
+    /// What a waiting mail waits for: `recipient`, `account` or `connection`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub paused: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Time")]
+    pub retry_at: Option<String>,
+    /// The server's answer, as plain text. Only admins get it for a pause of the account or the connection.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub reason: Option<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct RecentMail {
+    pub id: u64,
+    /// `invitation`, `reset`, `confirmation`, `address_changed` or `digest`.
+    pub purpose: String,
+    /// The user whom the mail is about, or who invites.
+    pub user: String,
+    /// The recipient. It is known until the mail's link or invitation ends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub email: Option<String>,
+    #[schemars(with = "schema::Time")]
+    pub queued_at: String,
+    pub outcome: MailOutcome,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct RecentMailList {
+    pub mails: Vec<RecentMail>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub next_cursor: Option<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -85,6 +189,24 @@ pub struct MailServer {
     pub sender: String,
     pub base_url: String,
     pub digest_after_ms: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "MailOauth")]
+    pub oauth: Option<MailOauth>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub certificate: Option<String>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct MailOauth {
+    /// `client_credentials`, `refresh_token` or `service_account`.
+    pub grant: String,
+    pub token_url: String,
+    pub client_id: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub scope: Option<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -102,12 +224,25 @@ pub struct OwnEmail {
     #[schemars(with = "schema::Email")]
     pub email: Option<String>,
     pub confirmed: bool,
+    /// Who has vouched for `email`: `owner`, `login`, `admin`, `import`, or `nobody` if the user has only typed it.
+    /// The first two have confirmed it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub vouched_by: Option<String>,
     /// The address that waits to be confirmed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Email")]
     pub pending: Option<String>,
     /// Whether a confirmed address gets digests.
     pub digests: bool,
+    /// What has become of the mail with the confirmation link.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "MailOutcome")]
+    pub confirmation: Option<MailOutcome>,
+    /// The server's answer, if it says that `email` does not exist. Digests stop until an address is confirmed again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub undeliverable: Option<String>,
 }
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -123,9 +258,12 @@ crate::endpoints! {
     pub PUT_MAIL_SERVER: PUT "/v1/mail/server" (NewMailServer);
     pub DELETE_MAIL_SERVER: DELETE "/v1/mail/server";
     pub TEST_MAIL: POST "/v1/mail/test" (MailRecipient);
+    pub RESUME_MAIL: POST "/v1/mail/resume";
+    pub LIST_RECENT_MAILS: GET "/v1/mail/recent" -> RecentMailList;
     pub REQUEST_PASSWORD_RESET: POST "/v1/mail/password-resets" (MailRecipient);
     pub UNSUBSCRIBE: POST "/v1/mail/unsubscribe/{token}";
     pub GET_OWN_EMAIL: GET "/v1/me/email" -> OwnEmail;
+    pub GET_USER_EMAIL: GET "/v1/users/{user}/email" -> OwnEmail;
     pub CHANGE_EMAIL: PUT "/v1/me/email" (MailRecipient);
     pub CONFIRM_EMAIL: POST "/v1/me/email/confirm" (MailToken);
     pub START_DIGESTS: PUT "/v1/me/email/digests";
@@ -162,11 +300,30 @@ impl Client {
 
     /// Sends a mail at once. The error names the cause of a failure. Admins only.
     pub async fn test_mail(&self, email: &str) -> Result<(), Error> {
-        let wait = std::time::Duration::from_secs(10);
+        // The node waits for an OAuth token, and then for a minute each for the connection and the mail.
+        let wait = std::time::Duration::from_secs(140);
         self.call(TEST_MAIL, [])?
             .json(&to(email))
             .waiting(wait)
             .idempotent()
+            .await
+    }
+
+    /// Ends all pauses, so that the waiting mails are tried at once. Admins only.
+    pub async fn resume_mail(&self) -> Result<(), Error> {
+        self.call(RESUME_MAIL, [])?.await
+    }
+
+    /// Lists the mails of the last 30 days, the newest first. Admins only.
+    pub async fn recent_mails(
+        &self,
+        state: Option<&str>,
+        limit: u32,
+        cursor: Option<&str>,
+    ) -> Result<RecentMailList, Error> {
+        self.call(LIST_RECENT_MAILS, [])?
+            .query("state", state)
+            .page(limit, cursor)
             .await
     }
 
@@ -182,6 +339,11 @@ impl Client {
 
     pub async fn own_email(&self) -> Result<OwnEmail, Error> {
         self.call(GET_OWN_EMAIL, [])?.await
+    }
+
+    /// For that user and admins.
+    pub async fn user_email(&self, user: &str) -> Result<OwnEmail, Error> {
+        self.call(GET_USER_EMAIL, [&user])?.await
     }
 
     /// Mails a token for [`Self::confirm_email`] to the caller's present address, or to a new one.

@@ -88,7 +88,7 @@ pub fn apple(given: AppleCredentials) -> Result<AppSettings, String> {
 }
 
 /// Decodes PEM, also if its line breaks were lost or written as `\n`. Other text gives an empty key.
-fn private_key(pem: &str) -> PushKey {
+pub(crate) fn private_key(pem: &str) -> PushKey {
     let rest = pem
         .split_once("-----BEGIN PRIVATE KEY-----")
         .map_or(pem, |(_, rest)| rest);

@@ -160,30 +160,43 @@ pub(super) fn jwt(credentials: &Credentials, now_s: i64) -> Option<String> {
         key_id,
         key,
     } = credentials;
-    let join = |parts: [Value; 2]| parts.map(|part| URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
-    let random = SystemRandom::new();
-    let (signed, signature) = match service {
+    match service {
         PushService::Apple => {
-            let signed = join([
-                json!({"alg": "ES256", "kid": key_id}),
-                json!({"iss": account, "iat": now_s}),
-            ]);
+            let signed = join(
+                &json!({"alg": "ES256", "kid": key_id}),
+                &json!({"iss": account, "iat": now_s}),
+            );
             let pair = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &key.0).ok()?;
-            let signature = pair.sign(&random, signed.as_bytes()).ok()?;
-            (signed, URL_SAFE_NO_PAD.encode(signature))
+            let signature = pair.sign(&SystemRandom::new(), signed.as_bytes()).ok()?;
+            Some(format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature)))
         }
         PushService::Firebase { token_url } => {
             let end_s = now_s + i64::from(GOOGLE_LIFE_S);
             let claims = json!({"iss": account, "scope": GOOGLE_SCOPE, "aud": token_url, "iat": now_s, "exp": end_s});
-            let signed = join([json!({"alg": "RS256", "typ": "JWT", "kid": key_id}), claims]);
-            let pair = RsaKeyPair::from_pkcs8(&key.0).ok()?;
-            let mut signature = vec![0; pair.public_modulus_len()];
-            pair.sign(&RSA_PKCS1_SHA256, &random, signed.as_bytes(), &mut signature)
-                .ok()?;
-            (signed, URL_SAFE_NO_PAD.encode(signature))
+            google_assertion(&key.0, key_id, &claims)
         }
-    };
-    Some(format!("{signed}.{signature}"))
+    }
+}
+
+/// Signs claims with the key of a service account. Returns `None` if that is not an RSA key in PKCS #8.
+pub(crate) fn google_assertion(key: &[u8], key_id: &str, claims: &Value) -> Option<String> {
+    let signed = join(&json!({"alg": "RS256", "typ": "JWT", "kid": key_id}), claims);
+    let pair = RsaKeyPair::from_pkcs8(key).ok()?;
+    let mut signature = vec![0; pair.public_modulus_len()];
+    pair.sign(
+        &RSA_PKCS1_SHA256,
+        &SystemRandom::new(),
+        signed.as_bytes(),
+        &mut signature,
+    )
+    .ok()?;
+    Some(format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature)))
+}
+
+fn join(header: &Value, claims: &Value) -> String {
+    [header, claims]
+        .map(|part| URL_SAFE_NO_PAD.encode(part.to_string()))
+        .join(".")
 }
 
 #[cfg(test)]

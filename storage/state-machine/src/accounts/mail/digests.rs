@@ -1,6 +1,7 @@
 //! Who gets digests of missed messages, and how far each user's digests reach. `chat/push/missed.rs` finds the messages.
 
 use super::outbox::{self, Purpose};
+use super::outcomes;
 use super::refusal::MailRefusal;
 use super::{DAY_MS, MAIL, mailbox};
 use crate::accounts::grants::{Delegation, Grant, Kind, Rest, Standing};
@@ -10,16 +11,19 @@ use crate::engine::prelude::*;
 /// How long the link that stops digests works.
 const LINK_TTL_MS: u64 = 30 * DAY_MS;
 
-/// Returns the address for the user's digests, if the user gets any.
+/// Returns the address for the user's digests, if the user gets any. Message texts go to no other address: only
+/// its owner or a trusted login can confirm one.
 pub(crate) fn address<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Option<String>, Fatal> {
     let own = mailbox(read, user)?;
-    if !own.is_confirmed || own.is_unsubscribed {
+    if !own.is_confirmed || own.is_unsubscribed || outcomes::dead_address(read, user)?.is_some() {
         return Ok(None);
     }
     Ok(match delegation(user).standing(read, 0)? {
         Standing::Stands(_) | Standing::Rests(Rest::NotVouched) => {
             let account = read.row(at::User { user })?;
-            account.filter(|row| !row.is_bot.0).and_then(|row| row.email)
+            account
+                .filter(|row| !row.is_bot.0)
+                .and_then(|row| row.email.into_text())
         }
         Standing::Rests(_) | Standing::Ended => None,
     })

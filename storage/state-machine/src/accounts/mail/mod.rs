@@ -7,14 +7,22 @@ pub mod addresses;
 pub mod digests;
 pub mod links;
 pub mod outbox;
+pub mod outcomes;
+pub mod pauses;
 pub mod refusal;
 pub mod server;
 pub mod sign_up;
+pub mod vouching;
 
+use self::vouching::{Confirmer, LoginAddress};
 use crate::engine::prelude::*;
 
 /// The cluster version that brings e-mail.
 const MAIL: u32 = 6;
+/// The cluster version from which logins confirm addresses, and a vouched address prevents a second account.
+pub const VOUCHERS: u32 = 7;
+/// The cluster version that brings stored outcomes and pauses, OAuth, and a certificate in the setting.
+pub const OUTCOMES: u32 = 7;
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// What the cluster knows about a user's mail. The address itself is in the user's row.
@@ -32,6 +40,11 @@ pub(crate) struct MailboxRow {
     pub(crate) digested_at_ms: u64,
     /// The user has typed the address, and has not proven it. It stays out of the index.
     is_only_claimed: bool,
+    /// Empty if the address is unconfirmed, or was confirmed below cluster version 7.
+    confirmer: Since<7, Option<Confirmer>>,
+    login_address: Since<7, Option<LoginAddress>>,
+    /// An admin has given the address, and nobody has set or removed the password since.
+    awaits_owner: Since<7, bool>,
 }
 
 fn mailbox<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<MailboxRow, Fatal> {
@@ -39,7 +52,7 @@ fn mailbox<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Mailb
 }
 
 /// Returns the rows that end with the server's setting.
-pub(crate) fn groups() -> [KeyGroup; 6] {
+pub(crate) fn groups() -> [KeyGroup; 11] {
     [
         KeyGroup::all::<at::MailServer>(),
         KeyGroup::all::<at::Mail>(),
@@ -47,5 +60,10 @@ pub(crate) fn groups() -> [KeyGroup; 6] {
         KeyGroup::all::<at::MailEnd>(),
         KeyGroup::all::<at::MailToken>(),
         KeyGroup::all::<at::MailCount>(),
+        KeyGroup::all::<at::MailAccess>(),
+        KeyGroup::all::<at::MailPause>(),
+        KeyGroup::all::<at::MailOutcome>(),
+        KeyGroup::all::<at::RecentMail>(),
+        KeyGroup::all::<at::DeadAddress>(),
     ]
 }

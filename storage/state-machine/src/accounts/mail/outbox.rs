@@ -1,8 +1,10 @@
 //! The mails that wait to be sent, and the sent ones whose links still work.
 
+use super::outcomes::{self, State};
+use super::pauses::{self, MailPauseRow, Retry};
 use super::refusal::MailRefusal;
-use super::server::{self, Server};
-use super::{DAY_MS, MAIL, addresses, digests, links, mailbox};
+use super::server::{self, Setting};
+use super::{DAY_MS, MAIL, OUTCOMES, addresses, digests, links, mailbox};
 use crate::engine::prelude::*;
 use crate::engine::version::SHARES;
 
@@ -17,8 +19,10 @@ const PER_ADDRESS_MAX: u32 = 10;
 const SHARE_MAX: u32 = 3;
 /// The mails that a user who is no admin may cause on one day.
 const PER_CALLER_MAX: u32 = 20;
-/// Each leader that tries to send a mail adds a token. Beyond this number, the oldest stops working.
+/// Each attempt to send a mail adds a token. Beyond this number, the oldest stops working.
 const TOKENS_MAX: usize = 4;
+/// If a pause has held a mail back for this long, the time of its link begins again when it is sent.
+const HELD_MS_MIN: u64 = 60_000;
 const EXPIRED_PER_STEP_MAX: usize = 256;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -41,7 +45,7 @@ pub struct MailRow {
     pub ends_at_ms: u64,
     /// The end of the link, on the replicated clock.
     expires_ms: u64,
-    generation: u64,
+    pub(super) generation: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -50,6 +54,25 @@ pub struct UnsentMailRow {
     pub purpose: Purpose,
     /// A wall time.
     pub queued_at_ms: u64,
+    /// A copy of the mail's field, by which the leader finds the mails to prolong. 0 for a mail of an earlier version.
+    pub ends_at_ms: Since<7, u64>,
+    /// How long the link is meant to work.
+    ttl_ms: Since<7, u64>,
+    pub(super) retry: Since<7, Option<Retry>>,
+}
+
+impl UnsentMailRow {
+    /// Returns the pause of this mail, unless an admin has ended it.
+    pub fn retry(&self, turn: u64) -> Option<Retry> {
+        self.retry.0.filter(|retry| retry.turn == turn)
+    }
+
+    fn ttl_ms(&self, row: &MailRow) -> u64 {
+        match self.ttl_ms.0 {
+            0 => row.ends_at_ms.saturating_sub(self.queued_at_ms),
+            ttl_ms => ttl_ms,
+        }
+    }
 }
 
 /// What is removed at a mail's end. It outlives the mail of a deleted user.
@@ -104,6 +127,9 @@ pub(super) fn queue<V: View>(
             user,
             purpose,
             queued_at_ms,
+            ends_at_ms: context.since(at_ms),
+            ttl_ms: context.since(ttl_ms),
+            retry: Since(None),
         },
     );
     context.put_invisible(
@@ -113,6 +139,8 @@ pub(super) fn queue<V: View>(
             tokens: Vec::new(),
         },
     );
+    outcomes::record(context, at::Mail { user, mail }, State::Waiting, None)?;
+    follow_with_invitation(context, at::Mail { user, mail }, &row)?;
     context.persist_clock();
     Ok(mail)
 }
@@ -231,13 +259,14 @@ pub enum AdvanceMail {
         mail: u64,
         token: TokenHash,
     },
-    /// Ends the attempts to send a mail. For a digest, `digested` is the revision from which its text was made.
+    /// Ends a mail that is no longer needed. Before version 7, it ends every mail, and `digested` is the revision from
+    /// which the text of a digest was made.
     Finish {
         mail: u64,
         digested: Option<Revision>,
     },
     QueueDigest(UserId),
-    /// Removes mails that have ended, and the counts of earlier days.
+    /// Removes mails that have ended, old outcomes, and the counts of earlier days.
     Expire,
 }
 
@@ -258,7 +287,7 @@ impl Rules for AdvanceMail {
         match self {
             Self::AddToken { mail, token } => add_token(context, mail, token)?,
             Self::Finish { mail, digested } => {
-                if let Some((user, through)) = finish(context, mail)?.zip(digested) {
+                if let Some((user, through)) = finish(context, mail, State::Withdrawn, None)?.zip(digested) {
                     digests::record(context, user, through)?;
                 }
             }
@@ -270,6 +299,14 @@ impl Rules for AdvanceMail {
 }
 
 fn add_token<V: View>(context: &mut Context<'_, V>, mail: u64, token: TokenHash) -> Result<(), Stop> {
+    if context.version >= OUTCOMES
+        && let Some((key, unsent, row)) = self::unsent(&context.read(), mail)?
+        && unsent.retry.0.is_none()
+        && valid(&context.read(), key, context.now_ms())?.is_some()
+        && (context.wall_ms.saturating_add(unsent.ttl_ms(&row))).abs_diff(row.ends_at_ms) >= HELD_MS_MIN
+    {
+        set_end(context, key, unsent.ttl_ms(&row))?;
+    }
     let read = context.read();
     let user = read.row(at::UnsentMail { mail })?.ok_or(MailRefusal::WrongLink)?.user;
     let at_ms = read
@@ -288,17 +325,83 @@ fn add_token<V: View>(context: &mut Context<'_, V>, mail: u64, token: TokenHash)
     Ok(())
 }
 
-/// Returns the mail's user, if the mail was still unsent.
-fn finish<V: View>(context: &mut Context<'_, V>, mail: u64) -> Result<Option<UserId>, Fatal> {
-    let Some(unsent) = context.read().row(at::UnsentMail { mail })? else {
+/// Returns the rows of an unsent mail, unless its user is gone.
+pub(super) fn unsent<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    mail: u64,
+) -> Result<Option<(at::Mail, UnsentMailRow, MailRow)>, Fatal> {
+    let Some(unsent @ UnsentMailRow { user, .. }) = read.row(at::UnsentMail { mail })? else {
         return Ok(None);
     };
+    let key = at::Mail { user, mail };
+    Ok(read.row(key)?.map(|row| (key, unsent, row)))
+}
+
+/// Lets an unsent mail last for its whole time again, and at least for `ms_min`. Ends it if it no longer applies.
+pub(super) fn prolong<V: View>(context: &mut Context<'_, V>, mail: u64, ms_min: u64) -> Result<(), Fatal> {
+    match unsent(&context.read(), mail)? {
+        Some((key, unsent, row)) if valid(&context.read(), key, context.now_ms())?.is_some() => {
+            set_end(context, key, unsent.ttl_ms(&row).max(ms_min))
+        }
+        _ => finish(context, mail, State::Withdrawn, None).map(drop),
+    }
+}
+
+/// Lets a valid, unsent mail end after `left_ms`. The tokens of earlier attempts stop working, so that none of them
+/// lasts longer than its mail has said.
+fn set_end<V: View>(context: &mut Context<'_, V>, key: at::Mail, left_ms: u64) -> Result<(), Fatal> {
+    let (read, mail) = (context.read(), key.mail);
+    let (mut row, mut unsent) = (read.require(key)?, read.require(at::UnsentMail { mail })?);
+    let [before, after] =
+        [row.ends_at_ms, context.wall_ms.saturating_add(left_ms)].map(|at_ms| at::MailEnd { at_ms, mail });
+    let mut end = read.require(before)?;
+    (unsent.ttl_ms.0, unsent.ends_at_ms.0) = (unsent.ttl_ms(&row), after.at_ms);
+    (row.ends_at_ms, row.expires_ms) = (after.at_ms, context.now_ms().saturating_add(left_ms));
+    for token in end.tokens.drain(..) {
+        context.delete_invisible(at::MailToken { token });
+    }
+    context.delete_invisible(before);
+    context.put_invisible(after, &end);
+    context.put_invisible(key, &row);
+    context.put_invisible(at::UnsentMail { mail }, &unsent);
+    context.persist_clock();
+    follow_with_invitation(context, key, &row)
+}
+
+/// Tells an invitation the number and the end of its mail.
+fn follow_with_invitation<V: View>(context: &mut Context<'_, V>, key: at::Mail, row: &MailRow) -> Result<(), Fatal> {
+    if let Purpose::Invitation(link) = row.purpose
+        && context.version >= OUTCOMES
+    {
+        let (maker, link) = (key.user, Revision(link));
+        if let Some(mut invitation) = context.read().row(at::InviteLink { maker, link })? {
+            invitation.follow_mail(key.mail, row.expires_ms);
+            context.put_invisible(at::InviteLink { maker, link }, &invitation);
+        }
+    }
+    Ok(())
+}
+
+/// Takes a mail out of the queue. Returns its user, if it was still unsent.
+pub(super) fn finish<V: View>(
+    context: &mut Context<'_, V>,
+    mail: u64,
+    mut state: State,
+    reason: Option<String>,
+) -> Result<Option<UserId>, Fatal> {
+    let Some(unsent @ UnsentMailRow { user, .. }) = context.read().row(at::UnsentMail { mail })? else {
+        return Ok(None);
+    };
+    let (key, now_ms) = (at::Mail { user, mail }, context.now_ms());
+    if state == State::Withdrawn && context.read().row(key)?.is_some_and(|row| row.expires_ms <= now_ms) {
+        state = State::Expired;
+    }
+    outcomes::record(context, key, state, reason)?;
     let mut setting = context.read().require(at::MailServer {})?;
     setting.unsent = setting.unsent.saturating_sub(1);
     context.put_invisible(at::MailServer {}, &setting);
     context.delete_invisible(at::UnsentMail { mail });
     // An invitation is stored under its maker, so an erasure of the invited person would miss the address.
-    let user = unsent.user;
     if matches!(unsent.purpose, Purpose::Invitation(_))
         && let Some(mut row) = context.read().row(at::Mail { user, mail })?
     {
@@ -320,13 +423,14 @@ fn ended<V: View + ?Sized>(
 fn expire<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
     let ended = ended(&context.read(), context.wall_ms, EXPIRED_PER_STEP_MAX)?;
     for (key, MailEndRow { user, tokens }) in ended {
-        finish(context, key.mail)?;
+        finish(context, key.mail, State::Expired, None)?;
         context.delete_invisible(key);
         context.delete_invisible(at::Mail { user, mail: key.mail });
         for token in tokens {
             context.delete_invisible(at::MailToken { token });
         }
     }
+    outcomes::prune(context)?;
     let hash = TokenHash([0; 32]);
     let [from, to] = [0, context.wall_ms / DAY_MS].map(|day| at::MailCount { day, hash }.encode(context.space));
     context.delete_rows_invisible(from..to)
@@ -339,7 +443,10 @@ pub struct GetMailWork {
 }
 
 pub struct MailWork {
-    pub server: Server,
+    pub setting: Setting,
+    pub pauses: MailPauseRow,
+    /// Whether the cluster's version lets the leader report outcomes and pauses.
+    pub takes_reports: bool,
     /// The unsent mails by their numbers, the oldest first.
     pub unsent: Vec<(u64, UnsentMailRow)>,
     pub has_ended: bool,
@@ -363,9 +470,12 @@ impl TypedQuery for GetMailWork {
             Ok((at::UnsentMail::decode(key)?.mail, row))
         })?;
         Ok(MailWork {
-            server: setting.server,
+            setting: Setting::of(read, setting.server)?,
+            pauses: pauses::current(read)?,
+            takes_reports: read.version()? >= OUTCOMES,
             unsent,
-            has_ended: !ended(read, self.wall_ms, 1)?.is_empty(),
+            has_ended: !ended(read, self.wall_ms, 1)?.is_empty()
+                || !outcomes::outdated(read, self.wall_ms, 1)?.is_empty(),
         })
     }
 }

@@ -45,6 +45,7 @@ const UNWRITTEN: &[(&str, &str)] = &[
         "EndedKeys",
         "one of a bounded size for each user whose key has ended with what it made",
     ),
+    ("MailAccess DeadAddress", "one for the cluster, and at most one for each user"),
     ("ErasureRequest", "at most one for each user, until an admin answers it"),
     (
         "AppSession AppBlocks AppSweep",

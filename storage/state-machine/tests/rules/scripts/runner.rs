@@ -263,6 +263,7 @@ impl Runner {
                     | Command::SignInWithLogin(_)
                     | Command::RequestReset(_)
                     | Command::AdvanceMail(_)
+                    | Command::ReportMail(_)
                     | Command::ClaimIntoOutbox(_)
                     | Command::SettleOutbox(_)
                     | Command::KeepPushKey(_)

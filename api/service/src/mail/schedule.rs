@@ -1,0 +1,189 @@
+//! Decides when the leader may try which mail. All times are wall times.
+//!
+//! The leader goes by its own memory, and by the stored pauses where it has none. So it also keeps a pause that the
+//! cluster could not store.
+
+use std::collections::BTreeMap;
+
+use quorate_state_machine::accounts::mail::addresses;
+use quorate_state_machine::accounts::mail::outbox::{Purpose, UnsentMailRow};
+use quorate_state_machine::accounts::mail::pauses::{
+    MailPauseRow, PROLONGED_MAX, PROLONGED_MS_MIN, Pause, Retry, Subject,
+};
+
+use super::refusals::Verdict;
+use super::smtp::Failure;
+
+/// The waits after failures in a row, in seconds. The last one repeats. Any mix of them makes at most five connections
+/// in ten minutes.
+const WAITS_S: [u64; 5] = [1, 30, 180, 300, WAIT_S_MAX];
+const ACCOUNT_WAITS_S: [u64; 5] = [60, 120, 240, 480, WAIT_S_MAX];
+const WAIT_S_MAX: u64 = 600;
+/// The longest wait after a connection on which the server has taken mail.
+const WAIT_AFTER_PROGRESS_S_MAX: u64 = 200;
+const UNREACHABLE_WAIT_S_MAX: u64 = 60;
+/// The time between two mails once the server has complained. Microsoft 365 takes 30 a minute.
+const PACE_MS: u64 = 2200;
+/// A mail that is refused permanently is still tried this often, for about an hour, because the cause may be a wrong
+/// setting.
+const REFUSALS_MAX: u32 = 10;
+const INTERRUPTIONS_MAX: u32 = 3;
+
+type Unsent = (u64, UnsentMailRow);
+
+#[derive(Default)]
+pub(super) struct Schedule {
+    pub(super) all: MailPauseRow,
+    /// These hold only unsent mails, so the outbox bounds them.
+    retries: BTreeMap<u64, Retry>,
+    /// How often each mail has met a refusal that paused all mails.
+    interruptions: BTreeMap<u64, u32>,
+    last_attempt_ms: u64,
+}
+
+impl Schedule {
+    pub(super) fn new(all: MailPauseRow) -> Self {
+        Self { all, ..Self::default() }
+    }
+
+    /// Takes over the stored pauses of mails, and forgets the mails that have ended.
+    pub(super) fn follow(&mut self, unsent: &[Unsent]) {
+        let is_unsent = |mail: &u64| unsent.binary_search_by_key(mail, |(mail, _)| *mail).is_ok();
+        self.retries.retain(|mail, _| is_unsent(mail));
+        self.interruptions.retain(|mail, _| is_unsent(mail));
+        for (mail, row) in unsent {
+            if let Some(retry) = row.retry(self.all.turn) {
+                self.retries.entry(*mail).or_insert(retry);
+            }
+        }
+    }
+
+    pub(super) fn is_paused(&self, now_ms: u64) -> bool {
+        self.all.pause.as_ref().is_some_and(|it| is_ahead(it.until_ms, now_ms))
+    }
+
+    pub(super) fn may_send(&self, now_ms: u64) -> bool {
+        let is_too_soon = self.all.is_paced && is_ahead(self.last_attempt_ms + PACE_MS, now_ms);
+        !self.is_paused(now_ms) && !is_too_soon
+    }
+
+    /// Returns the mails that need not wait for their recipient, in the order in which to try them.
+    pub(super) fn due(&self, unsent: &[Unsent], now_ms: u64) -> Vec<Unsent> {
+        let mut due = unsent.to_vec();
+        due.retain(|(mail, _)| self.retries.get(mail).is_none_or(|it| !is_ahead(it.at_ms, now_ms)));
+        // Mails that keep failing go last. A person is waiting for a reset or a confirmation.
+        due.sort_by_cached_key(|(mail, row)| {
+            let failures = self.failures(*mail) + self.interruptions.get(mail).unwrap_or(&0);
+            (
+                failures,
+                matches!(row.purpose, Purpose::Invitation(_) | Purpose::Digest),
+            )
+        });
+        due
+    }
+
+    /// Returns some of the mails that would soon expire only because all mails wait.
+    pub(super) fn ending(&self, unsent: &[Unsent], now_ms: u64) -> Vec<u64> {
+        let is_held = |mail: u64| self.all.pause.is_some() || (self.all.is_paced && self.failures(mail) == 0);
+        let ending = unsent
+            .iter()
+            .filter(|(mail, row)| row.ends_at_ms.0 < now_ms + PROLONGED_MS_MIN / 2 && is_held(*mail));
+        ending.map(|(mail, _)| *mail).take(PROLONGED_MAX).collect()
+    }
+
+    /// Lets a mail wait if another one has paused its recipient. Returns whether it does.
+    pub(super) fn hold_for_recipient(&mut self, mail: u64, address: &str, now_ms: u64) -> bool {
+        let recipient = Some(recipient(address));
+        let mut retries = self.retries.values();
+        let paused = retries.find(|it| it.recipient == recipient && is_ahead(it.at_ms, now_ms));
+        let at_ms = paused.map(|it| it.at_ms);
+        at_ms.inspect(|at_ms| self.hold(mail, *at_ms)).is_some()
+    }
+
+    /// Lets a mail wait without counting a failure.
+    pub(super) fn hold(&mut self, mail: u64, at_ms: u64) {
+        let retry = Retry {
+            turn: self.all.turn,
+            at_ms,
+            failures: self.failures(mail),
+            recipient: None,
+        };
+        self.retries.insert(mail, retry);
+    }
+
+    pub(super) fn note_attempt(&mut self, now_ms: u64) {
+        self.last_attempt_ms = now_ms;
+    }
+
+    /// Counts a refusal of one mail. Returns its pause, or `None` if the refusal is final.
+    pub(super) fn defer(&mut self, mail: u64, address: &str, verdict: Verdict, now_ms: u64) -> Option<Retry> {
+        let failures = self.failures(mail);
+        if verdict == Verdict::NoRecipient || (verdict == Verdict::Refused && failures + 1 >= REFUSALS_MAX) {
+            return None;
+        }
+        let retry = Retry {
+            turn: self.all.turn,
+            at_ms: now_ms + 1000 * wait_s(WAITS_S, failures),
+            failures: failures + 1,
+            recipient: (verdict == Verdict::Later).then(|| recipient(address)),
+        };
+        self.retries.insert(mail, retry);
+        Some(retry)
+    }
+
+    /// Returns whether this mail keeps pausing all mails, although the server takes the others.
+    pub(super) fn is_singled_out(&self, mail: u64, has_progressed: bool) -> bool {
+        let is_frequent = self
+            .interruptions
+            .get(&mail)
+            .is_some_and(|count| *count >= INTERRUPTIONS_MAX);
+        is_frequent && (has_progressed || self.failures(mail) > 0)
+    }
+
+    /// Pauses all mails. `during` is the mail that the server was given.
+    pub(super) fn pause(&mut self, failure: &Failure, during: Option<u64>, has_progressed: bool, now_ms: u64) {
+        let failures = self.all.failures;
+        let (subject, mut wait_s) = match failure.verdict {
+            Verdict::Account | Verdict::Throttled => (Subject::Account, wait_s(ACCOUNT_WAITS_S, failures)),
+            Verdict::Unreachable => (Subject::Connection, UNREACHABLE_WAIT_S_MAX.min(1 << failures.min(16))),
+            _ => (Subject::Connection, wait_s(WAITS_S, failures)),
+        };
+        if has_progressed {
+            wait_s = wait_s.min(WAIT_AFTER_PROGRESS_S_MAX);
+        }
+        if failure.verdict == Verdict::Reconnect && has_progressed {
+            wait_s = 0;
+        } else {
+            self.all.failures = failures.saturating_add(1);
+            // The cause may be this mail, which must not keep the others waiting for good.
+            if let Some(mail) = during.filter(|_| subject == Subject::Connection || failures > 0) {
+                *self.interruptions.entry(mail).or_default() += 1;
+            }
+        }
+        self.all.is_paced |= failure.verdict == Verdict::Throttled;
+        self.all.pause = Some(Pause {
+            subject,
+            reason: failure.reason.clone(),
+            since_ms: self.all.pause.as_ref().map_or(now_ms, |it| it.since_ms),
+            until_ms: now_ms + 1000 * wait_s,
+        });
+    }
+
+    fn failures(&self, mail: u64) -> u32 {
+        self.retries.get(&mail).map_or(0, |it| it.failures)
+    }
+}
+
+/// A time that is too far ahead comes from a clock that has been set back since, and counts as past.
+fn is_ahead(at_ms: u64, now_ms: u64) -> bool {
+    (1..=2 * 1000 * WAIT_S_MAX).contains(&at_ms.saturating_sub(now_ms))
+}
+
+fn wait_s(waits: [u64; 5], failures: u32) -> u64 {
+    waits.get(failures as usize).copied().unwrap_or(WAIT_S_MAX)
+}
+
+fn recipient(address: &str) -> u32 {
+    let [a, b, c, d, ..] = addresses::hash(address).0;
+    u32::from_be_bytes([a, b, c, d])
+}
