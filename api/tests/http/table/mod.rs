@@ -148,6 +148,7 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
             Some("only below cluster version 7")
         }
         (_, pattern, "conflict") if pattern.contains("/access") => Some("only below cluster version 7"),
+        (_, "/v1/me/notifications/preferences", "conflict") => Some("only below cluster version 7"),
         ("PATCH", "/v1/policy/advice", "conflict") => Some("only below cluster version 7"),
         ("GET", "/", "bad_request") => Some("the page ignores its query string"),
         ("PUT", "/v1/me/data/{name}", "not_found") => Some("a missing value is created"),

@@ -39,6 +39,7 @@ impl Default for NotificationPreferences {
 /// The preferences to change. Those that are left out stay as they are.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
+#[schemars(extend("x-merge-patch" = true))]
 #[non_exhaustive]
 pub struct NotificationPreferencesPatch {
     /// Pauses all notifications until this time. Null ends the pause.
