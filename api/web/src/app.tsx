@@ -9,7 +9,7 @@ import { InboxView } from "./mentions/view.js";
 import { Waiting } from "./offline/waiting.js";
 import { type Route, navigate, useRoute } from "./routing/route.js";
 import { RoomView } from "./rooms/room-view.js";
-import { ScheduledView } from "./saved/scheduled.js";
+import { ScheduledView, failedCount } from "./saved/scheduled.js";
 import { SavedView } from "./saved/view.js";
 import { SearchView } from "./search/view.js";
 import { Setup } from "./setup/loader.js";
@@ -86,7 +86,9 @@ export function App(): VNode {
 function Main({ route }: { route: Route }): VNode {
   const room = route.page === "room" ? chat.room(route.room) : undefined;
   const { unread, mentions } = chat.unread;
-  const count = Math.max(unread + chat.threadUnread, mentions, chat.threadMentions);
+  useStore(failedCount);
+  const messages = Math.max(unread + chat.threadUnread, mentions, chat.threadMentions);
+  const count = messages + chat.invitations.length + failedCount.value;
   const name = room ? `${titleOf(room)} · Quorate` : "Quorate";
   usePostponedFactorRule();
 

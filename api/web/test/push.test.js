@@ -52,7 +52,8 @@ async function subscribe(page, chat) {
   await page.getByLabel("When it is closed").press("Space");
   await page.getByRole("checkbox", { name: "While this page is open", checked: true }).waitFor();
   assert.equal((await chat.notifications.devices()).length, 1);
-  assert.equal((await chat.notifications.devices())[0].at_least_once, true);
+  const [{ at_least_once, all_events }] = await chat.notifications.devices();
+  assert.deepEqual([at_least_once, all_events], [true, true]);
 }
 
 test(
@@ -134,6 +135,7 @@ test("a push names its file, and a repeated one neither rings nor hides a newer 
   assert.deepEqual(await push("a", { text: "", file: "plan\u202e.pdf" }), [["📎 plan.pdf", true]]);
   assert.deepEqual(await push("b", { text: "Newer" }), [["Newer", true]]);
   assert.deepEqual(await push("a", { text: "", file: "plan.pdf" }), [["Newer", false]]);
+  assert.deepEqual(await push("c", { text: "**Tea**", shown: { title: "Jo", text: "Tea" } }), [["Tea", true]]);
 });
 
 test("a device shows an incoming call once, in the page's language, for as long as it rings", LONG, async (t) => {

@@ -24,6 +24,7 @@ export {
   type InvitePolicy,
   type InvitePreview,
   type NewInviteLink,
+  type RecipientList,
 } from "./invite-links.js";
 export type { CallOptions } from "./client/calls.js";
 export { Chat, type ChatOptions, type ChatStatus } from "./chat/chat.js";
@@ -36,6 +37,9 @@ export type { Draft, MessageChange, PendingMessage, RoomMessage, StoredMessage }
 export type {
   Device,
   DeviceOptions,
+  MessageConcern,
+  NotificationPreferences,
+  NotificationPreferencesPatch,
   NotificationRules,
   Notifications,
   Phone,

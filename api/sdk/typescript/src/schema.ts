@@ -1035,7 +1035,7 @@ export interface paths {
         put?: never;
         /**
          * Join the rooms of an invite link
-         * @description The caller's role does not change. The request counts as a use of the link only if it adds the caller to a room.
+         * @description The caller's role does not change. The request counts as a use of the link only if it adds the caller to a room, or if the link was mailed to the caller. It then confirms that address.
          */
         post: operations["acceptInviteLink"];
         delete?: never;
@@ -1055,7 +1055,7 @@ export interface paths {
         put?: never;
         /**
          * Send an invite link by e-mail
-         * @description Admins get `already_exists` if the address is taken, for example because a user has confirmed it. Other callers do not learn whether the address has an account.
+         * @description An admin's invitation opens the account that an admin or an import has made for the address, if nobody uses it yet. Admins get `already_exists` if the address has any other account. Other callers do not learn whether the address has an account.
          */
         post: operations["mailInviteLink"];
         delete?: never;
@@ -1078,6 +1078,26 @@ export interface paths {
          * @description Needs no sign-in, and does not count as a use of the link. A link that does not work gets 404.
          */
         post: operations["previewInviteLink"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/invite-links/recipients": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Find the e-mail addresses in a list of people
+         * @description For those who may invite. It sends nothing. A list that cannot be read gets 422 with the cause.
+         */
+        post: operations["readRecipients"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1260,6 +1280,46 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/mail/recent": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List recent mails, and what has become of them
+         * @description For admins and root. Newest first. A page may be short although more follow.
+         */
+        get: operations["listRecentMails"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/mail/resume": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Try the waiting mails at once
+         * @description For admins and root. Ends the pauses that the SMTP server's refusals have caused.
+         */
+        post: operations["resumeMail"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/mail/server": {
         parameters: {
             query?: never;
@@ -1274,7 +1334,7 @@ export interface paths {
         get: operations["getMailServer"];
         /**
          * Set the SMTP server
-         * @description For admins and root.
+         * @description For admins and root. Replaces the whole setting with its secrets, and ends all pauses.
          */
         put: operations["putMailServer"];
         post?: never;
@@ -1299,7 +1359,7 @@ export interface paths {
         put?: never;
         /**
          * Send a test mail
-         * @description For admins and root. If the mail cannot be sent, the response is 409 and says why.
+         * @description For admins and root. If the mail cannot be sent, the response is 409 and says why. With a slow server, it can take over two minutes.
          */
         post: operations["testMail"];
         delete?: never;
@@ -1599,7 +1659,7 @@ export interface paths {
         get?: never;
         /**
          * Register a device for notifications
-         * @description Give `url`, `web_push` or `phone`. A user may have up to 20 devices. By default, a device is removed when the session that registered it ends. `exclusive` and `at_least_once` need cluster version 5. `phone` and `secret` need version 6.
+         * @description Give `url`, `web_push` or `phone`. A user may have up to 20 devices. By default, a device is removed when the session that registered it ends. `exclusive` and `at_least_once` need cluster version 5. `phone` and `secret` need version 6, and `all_events` needs version 7.
          */
         put: operations["putDevice"];
         post?: never;
@@ -1761,6 +1821,30 @@ export interface paths {
         options?: never;
         head?: never;
         patch?: never;
+        trace?: never;
+    };
+    "/v1/me/notifications/preferences": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Read the caller's pause, keywords and language
+         * @description Needs cluster version 7.
+         */
+        get: operations["getNotificationPreferences"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        /**
+         * Change the caller's pause, keywords or language
+         * @description Fields that are left out stay as they are. Needs cluster version 7.
+         */
+        patch: operations["updateNotificationPreferences"];
         trace?: never;
     };
     "/v1/me/passkeys": {
@@ -2854,6 +2938,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/rooms/{room}/messages/{seq}/concern": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Show whether a message notifies the caller
+         * @description A user with an open feed gets no push notifications. Their client can ask this before it shows its own.
+         */
+        get: operations["getMessageConcern"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/rooms/{room}/messages/{seq}/pin": {
         parameters: {
             query?: never;
@@ -3916,6 +4020,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/users/{user}/email": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Show a user's e-mail address, and who has vouched for it
+         * @description For that user, admins and root.
+         */
+        get: operations["getUserEmail"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/users/{user}/export": {
         parameters: {
             query?: never;
@@ -4730,7 +4854,7 @@ export interface components {
         };
         /**
          * @description The caller changed a value under `/v1/me/data`. When the caller's scheduled messages change, this event is sent with
-         *     the key `scheduled-messages`.
+         *     the key `scheduled-messages`. For their notification preferences, the key is `notification-preferences`.
          */
         DataEvent: {
             key: string;
@@ -5405,6 +5529,8 @@ export interface components {
             email?: string;
             expires_in_ms: number;
             id: number;
+            /** @description What has become of the latest mail with this link. */
+            mail?: components["schemas"]["MailOutcome"];
             role: components["schemas"]["InviteRole"];
             rooms: string[];
             uses: number;
@@ -5532,7 +5658,7 @@ export interface components {
             /** @description The name that the site gives itself. Show the link's host too. */
             site?: string;
             title: string;
-            /** @description The link as the message has it. */
+            /** @description The address to which the link leads. */
             url: string;
         };
         LinkPreviewList: {
@@ -5632,23 +5758,57 @@ export interface components {
             to: components["schemas"]["Position"];
         };
         /**
-         * @description An email address to which the nodes can send: plain ASCII, without quotes or a display name.
+         * Format: quorate-email
+         * @description An email address to which the nodes can send: plain ASCII before the `@`, without quotes or a display name. White space around it is ignored, and an international domain becomes Punycode.
          * @example alice@example.org
          */
         MailAddress: string;
+        MailOauth: {
+            client_id: string;
+            /** @description `client_credentials`, `refresh_token` or `service_account`. */
+            grant: string;
+            scope?: string;
+            token_url: string;
+        };
+        /** @description What has become of a mail. */
+        MailOutcome: {
+            /** @description When the mail got this state, or was last refused. */
+            at: components["schemas"]["Time"];
+            /** @description What a waiting mail waits for: `recipient`, `account` or `connection`. */
+            paused?: string;
+            /** @description The server's answer, as plain text. Only admins get it for a pause of the account or the connection. */
+            reason?: string;
+            retry_at?: components["schemas"]["Time"];
+            /** @description `waiting`, `sent` (the SMTP server has taken it), `refused`, `expired`, or `withdrawn` if it was no longer needed. */
+            state: string;
+        };
+        MailPause: {
+            /** @description The server's answer, or why there was none. */
+            reason: string;
+            retry_at: components["schemas"]["Time"];
+            since: components["schemas"]["Time"];
+            /** @description `account` or `connection`. */
+            subject: string;
+        };
         MailRecipient: {
             email: components["schemas"]["MailAddress"];
         };
         MailServer: {
             base_url: string;
+            certificate?: string;
             digest_after_ms: number;
             host: string;
+            oauth?: components["schemas"]["MailOauth"];
             port: number;
             security: string;
             sender: string;
             user?: string;
         };
         MailStatus: {
+            /** @description Whether mails are sent slowly, because the server has complained about their rate. */
+            paced?: boolean;
+            /** @description Present while all mails wait. */
+            pause?: components["schemas"]["MailPause"];
             /** @description Absent if the cluster sends no e-mail. */
             server?: components["schemas"]["MailServer"];
             /** @description The number of mails that wait to be sent. */
@@ -5807,6 +5967,19 @@ export interface components {
             text?: components["schemas"]["Text"];
             /** @description The seq of the thread's root message, if this message is a reply in a thread. */
             thread?: components["schemas"]["MessageSeq"];
+        };
+        /** @description What the rule for notifications says about a message and the caller. */
+        MessageConcern: {
+            /**
+             * @description Why the message concerns the caller: `reminder`, `call`, `mention`, `direct`, `keyword`, `thread`, or `message`
+             *     for any other message of their rooms. Later releases may add values. It is absent if the message does not
+             *     concern them, for example because they have blocked its sender.
+             */
+            concern?: string;
+            /** @description Whether the message notifies the caller now, given their levels, pause, quiet hours and read position. */
+            notifies: boolean;
+            /** @description The revision of the send or the edit that notifies. Only if `notifies` is true. */
+            rev?: components["schemas"]["Rev"];
         };
         /**
          * @description A merge patch (RFC 7396) for a message. Omitted fields are unchanged.
@@ -6026,6 +6199,20 @@ export interface components {
         NewLeader: {
             leader: number;
         };
+        /**
+         * @description How to get access tokens. Give `token_url`, `client_id` and `client_secret`, and for Gmail also `refresh_token`. Or
+         *     give `service_account`. The secrets are never shown again.
+         */
+        NewMailOauth: {
+            client_id?: string;
+            client_secret?: string;
+            refresh_token?: string;
+            /** @description Defaults to Microsoft 365's scope for client credentials, and to Gmail's for a service account. */
+            scope?: string;
+            /** @description The JSON file of a Google service account with domain-wide delegation. */
+            service_account?: string;
+            token_url?: string;
+        };
         NewMailServer: {
             /**
              * Format: quorate-base-url
@@ -6034,6 +6221,8 @@ export interface components {
              * @example https://example.org
              */
             base_url: string;
+            /** @description The server's self-signed certificate, or that of its authority, in PEM. Needs cluster version 7. */
+            certificate?: string;
             /** @description How long a message stays unread before it causes a digest: 15 minutes by default, a day at most. 0 turns digests off. */
             digest_after_ms?: number;
             /**
@@ -6042,9 +6231,11 @@ export interface components {
              * @example smtp.example.org
              */
             host: string;
+            /** @description Signs `user` in with OAuth instead of a password. Needs cluster version 7. */
+            oauth?: components["schemas"]["NewMailOauth"];
             /**
              * Format: quorate-mail-login
-             * @description Required with `user`. It is never shown again.
+             * @description Required with `user`, unless there is `oauth`. It is never shown again.
              */
             password?: string;
             /** @description Defaults to 587 for `starttls`, 465 for `tls` and 25 for `none`. */
@@ -6062,7 +6253,7 @@ export interface components {
             sender: string;
             /**
              * Format: quorate-mail-login
-             * @description Required with `password`. It cannot be combined with the security `none`.
+             * @description Required with `password` or `oauth`. It cannot be combined with the security `none`.
              */
             user?: string;
         };
@@ -6276,6 +6467,28 @@ export interface components {
          * @enum {string}
          */
         NotificationLevel: "all" | "mentions" | "nothing";
+        /** @description The preferences for all of a user's devices and mails. */
+        NotificationPreferences: {
+            /** @description Words or phrases that notify like a mention. */
+            keywords: string[];
+            /** @description The language of notifications and mails, as a BCP 47 tag. */
+            language?: string;
+            /** @description Whether mails may hold the text of messages. */
+            mail_has_text: boolean;
+            /** @description Nothing notifies the user before this time. It may be in the past. */
+            paused_until?: components["schemas"]["Time"];
+        };
+        /** @description The preferences to change. Those that are left out stay as they are. */
+        NotificationPreferencesPatch: {
+            /** @description Replaces all keywords. Blanks around a keyword and repeated keywords are dropped. */
+            keywords?: string[];
+            /** @description A BCP 47 tag, such as `de` or `pt-BR`. Null removes the language. */
+            language?: string | null;
+            /** @description Whether mails may hold the text of messages. */
+            mail_has_text?: boolean;
+            /** @description Pauses all notifications until this time. Null ends the pause. */
+            paused_until?: components["schemas"]["Time"] | null;
+        };
         /** @description The notification settings for all of a user's devices. */
         NotificationSettings: {
             level: components["schemas"]["NotificationLevel"];
@@ -6302,12 +6515,21 @@ export interface components {
             rooms: components["schemas"]["Summary"][];
         };
         OwnEmail: {
+            /** @description What has become of the mail with the confirmation link. */
+            confirmation?: components["schemas"]["MailOutcome"];
             confirmed: boolean;
             /** @description Whether a confirmed address gets digests. */
             digests: boolean;
             email?: components["schemas"]["Email"];
             /** @description The address that waits to be confirmed. */
             pending?: components["schemas"]["Email"];
+            /** @description The server's answer, if it says that `email` does not exist. Digests stop until an address is confirmed again. */
+            undeliverable?: string;
+            /**
+             * @description Who has vouched for `email`: `owner`, `login`, `admin`, `import`, or `nobody` if the user has only typed it.
+             *     The first two have confirmed it.
+             */
+            vouched_by?: string;
         };
         /** @description Whether the caller may erase their account, and whether they have asked to. */
         OwnErasure: {
@@ -6581,6 +6803,8 @@ export interface components {
             apps: components["schemas"]["PushApp"][];
         };
         PushDevice: {
+            /** @description Whether the device also gets notifications without a message. */
+            all_events?: boolean;
             /** @description Whether a notification is sent again if it may not have arrived. */
             at_least_once?: boolean;
             created_at: components["schemas"]["Time"];
@@ -6609,6 +6833,11 @@ export interface components {
         };
         /** @description The destination of a device's notifications. Set one of `url`, `web_push` and `phone`. */
         PushTarget: {
+            /**
+             * @description Whether the device also gets notifications without a message: of an invitation, and of a scheduled message that
+             *     failed.
+             */
+            all_events?: boolean;
             /**
              * @description Whether a notification is sent again if it may not have arrived. A repetition has the same `id`. By default, a
              *     notification is never sent twice, but can be lost.
@@ -6794,6 +7023,46 @@ export interface components {
             rooms: {
                 [key: string]: components["schemas"]["Receipt"];
             };
+        };
+        RecentMail: {
+            /** @description The recipient. It is known until the mail's link or invitation ends. */
+            email?: string;
+            id: number;
+            outcome: components["schemas"]["MailOutcome"];
+            /** @description `invitation`, `reset`, `confirmation`, `address_changed` or `digest`. */
+            purpose: string;
+            queued_at: components["schemas"]["Time"];
+            /** @description The user whom the mail is about, or who invites. */
+            user: string;
+        };
+        RecentMailList: {
+            mails: components["schemas"]["RecentMail"][];
+            next_cursor?: string;
+        };
+        RecipientEntry: {
+            /** @description The address to invite. */
+            email?: string;
+            /** @description Counted from 1. */
+            line: number;
+            /** @description What stands beside the address. It may be empty. */
+            name: string;
+            /** @description Why there is no address, in English. */
+            problem?: string;
+            /** @description The address as it is written, or the text that stands in its place. */
+            text: string;
+        };
+        RecipientList: {
+            /** @description The headings of a table's columns, if several have different addresses. Only the first of them was read. */
+            columns: string[];
+            /** @description Each address appears once. */
+            entries: components["schemas"]["RecipientEntry"][];
+        };
+        /** @description A list of people as it was typed, pasted, or saved by a spreadsheet or a mail program. */
+        RecipientText: {
+            /** @description The heading of the column to read, if the text is a table. By default it is the likeliest one. */
+            column?: string;
+            /** @description Up to 2 MiB, with up to 5000 entries. */
+            text: string;
         };
         Record: {
             collection: components["schemas"]["Name"];
@@ -7503,6 +7772,11 @@ export interface components {
             created_at: components["schemas"]["Time"];
             created_by: components["schemas"]["Name"];
             /**
+             * @description Whether each message notifies as a direct message. That holds in a room of the kind `direct`, and in a direct chat
+             *     that a Matrix client has begun, until a third member joins.
+             */
+            direct?: boolean;
+            /**
              * @description The number of messages that were edited to mention the caller after the caller had read them. The caller's next
              *     read receipt resets this count.
              */
@@ -7674,6 +7948,11 @@ export interface components {
         /** @description A request to finish a sign-in with OpenID Connect. */
         TicketSession: {
             device?: components["schemas"]["Device"];
+            /**
+             * @description The token of the invitation at which the sign-in began. If an admin has mailed it to somebody whose account
+             *     waits for them, the person gets that account.
+             */
+            invite?: string;
             /** @description The value of `quorate_ticket` in the fragment of the URL to which the browser returned. */
             ticket: string;
             /** @description The random text whose SHA-256 the client sent as `challenge` when it began this sign-in. */
@@ -8158,8 +8437,10 @@ export interface components {
         "query-sender": string;
         /** @description To keep waiting for an unfinished comparison, pass the `index` from its response. You then get the result of that comparison or of a later one. */
         "query-since": number;
+        /** @description List only the mails in this state. */
+        "query-state": "waiting" | "sent" | "refused" | "expired" | "withdrawn";
         /** @description List the deliveries in this state. A hook keeps only the last 100 that were `delivered`. */
-        "query-state": "pending" | "failed" | "delivered";
+        "query-state-of-listHookDeliveries": "pending" | "failed" | "delivered";
         /** @description What you are about to do. `demotion` also stands for a plain deletion and an erasure. `takeover` is like `demotion`, but lists passwords, identities and roles under every policy. */
         "query-step": "removal" | "demotion" | "takeover";
         /** @description The `sub` claim of the identity's JWTs. */
@@ -9759,7 +10040,7 @@ export interface operations {
                 /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
                 /** @description List the deliveries in this state. A hook keeps only the last 100 that were `delivered`. */
-                state?: components["parameters"]["query-state"];
+                state?: components["parameters"]["query-state-of-listHookDeliveries"];
             };
             header?: never;
             path: {
@@ -9927,6 +10208,30 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["InvitePreview"];
+                };
+            };
+        };
+    };
+    readRecipients: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RecipientText"];
+            };
+        };
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RecipientList"];
                 };
             };
         };
@@ -10207,6 +10512,56 @@ export interface operations {
                 "application/json": components["schemas"]["ResetRecipient"];
             };
         };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    listRecentMails: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
+                level?: components["parameters"]["query-level"];
+                /** @description List only the mails in this state. */
+                state?: components["parameters"]["query-state"];
+                /** @description The maximum number of items to return. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
+                cursor?: components["parameters"]["query-cursor"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RecentMailList"];
+                };
+            };
+        };
+    };
+    resumeMail: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
         responses: {
             /** @description Success, with no body. */
             204: {
@@ -11160,6 +11515,54 @@ export interface operations {
         requestBody: {
             content: {
                 "application/json": components["schemas"]["NotificationSettings"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    getNotificationPreferences: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["NotificationPreferences"];
+                };
+            };
+        };
+    };
+    updateNotificationPreferences: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NotificationPreferencesPatch"];
             };
         };
         responses: {
@@ -13200,6 +13603,34 @@ export interface operations {
             };
         };
     };
+    getMessageConcern: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+                /** @description The message's number in its room. */
+                seq: components["parameters"]["path-seq"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MessageConcern"];
+                };
+            };
+        };
+    };
     pinMessage: {
         parameters: {
             query?: {
@@ -15046,6 +15477,32 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["DependentList"];
+                };
+            };
+        };
+    };
+    getUserEmail: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path: {
+                /** @description The user's name, percent-encoded. */
+                user: components["parameters"]["path-user"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["OwnEmail"];
                 };
             };
         };

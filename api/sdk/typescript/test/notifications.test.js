@@ -21,6 +21,14 @@ test("notification rules are stored", async (t) => {
   assert.deepEqual(await notifications.rules(), rules);
 });
 
+test("a change of preferences keeps the others, and so does a change of the rules", async (t) => {
+  const { notifications } = await newUser(t, cluster.urls);
+  await notifications.updatePreferences({ keywords: ["tea"], paused_until: "2100-01-01T00:00:00Z" });
+  await notifications.updatePreferences({ language: "de", paused_until: null });
+  await notifications.setRules({ level: "all" });
+  assert.deepEqual(await notifications.preferences(), { keywords: ["tea"], language: "de", mail_has_text: true });
+});
+
 test("a web hook and a browser are notified, and can be removed", { timeout: 60_000 }, async (t) => {
   const away = new Quorate({ nodes: cluster.urls });
   await away.signUp({ user: "away", password: "correct horse" });

@@ -4,7 +4,7 @@ import type { TargetedSubmitEvent, VNode } from "preact";
 import { chat, close, nameOf, open, runAction, ui } from "../chat.js";
 import { ExportButton } from "./export.js";
 import { AvatarPicker } from "./avatar-picker.js";
-import { NotificationSettings } from "../push/settings.js";
+import { PauseChoices } from "../push/pause.js";
 import { type Route, navigate } from "../routing/route.js";
 import { StatusButton } from "./profile.js";
 import { clearTyped } from "../storage.js";
@@ -52,6 +52,11 @@ const goTo = (route: Route) => () => {
   navigate(route);
 };
 
+async function openNotifications(): Promise<void> {
+  const { NotificationSettings } = await import("../push/settings.js");
+  open(<NotificationSettings />);
+}
+
 async function openSecurity(): Promise<void> {
   const { Security } = await import("./security.js");
   open(<Security />);
@@ -88,12 +93,8 @@ export function Settings(): VNode {
         </>
       )}
       <LanguagePicker />
-      <button
-        type="button"
-        onClick={() => {
-          open(<NotificationSettings />);
-        }}
-      >
+      <PauseChoices />
+      <button type="button" onClick={() => void runAction(openNotifications)}>
         {t.notifications}
       </button>
       <button type="button" onClick={() => void runAction(openSecurity)}>

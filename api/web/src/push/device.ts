@@ -47,17 +47,19 @@ export async function subscribe(): Promise<void> {
   }
 }
 
-/** Asks for notifications at least once, because the worker recognizes repetitions. */
+/** The worker recognizes repetitions and shows all events. During an upgrade, the cluster may lack the newer options. */
 async function register(device: string, subscription: PushSubscriptionJSON): Promise<void> {
-  try {
-    await chat.notifications.setDevice(device, subscription, { atLeastOnce: true });
-  } catch (error) {
-    // During an upgrade, a node or the cluster may not support the option yet.
-    if (!(error instanceof QuorateError) || (error.status !== 400 && error.status !== 409)) {
-      throw error;
+  for (const options of [{ atLeastOnce: true, allEvents: true }, { atLeastOnce: true }]) {
+    try {
+      await chat.notifications.setDevice(device, subscription, options);
+      return;
+    } catch (error) {
+      if (!(error instanceof QuorateError) || (error.status !== 400 && error.status !== 409)) {
+        throw error;
+      }
     }
-    await chat.notifications.setDevice(device, subscription);
   }
+  await chat.notifications.setDevice(device, subscription);
 }
 
 /** Turns push off. Never throws, and works even without a reachable node or a session. */

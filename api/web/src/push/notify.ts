@@ -1,33 +1,20 @@
 // Shows system notifications while the page is open, if the user has turned them on.
 
-import {
-  Calls,
-  type FeedEvents,
-  type IncomingCall,
-  type Message,
-  type NotificationRules,
-  type Room,
-  mentionsUser,
-} from "@quorate/client";
+import { Calls, type FeedEvents, type IncomingCall, type Room } from "@quorate/client";
 import { Observable } from "@quorate/react/internal";
-import { chat, nameOf, summaryOf, titleOf } from "../chat.js";
-import { type Route, navigate, hrefOf } from "../routing/route.js";
+import { chat, nameOf, showNotice, summaryOf, titleOf } from "../chat.js";
+import { type Route, navigate, hrefOf, parseRoute } from "../routing/route.js";
 import { localStore } from "../storage.js";
-import { t } from "../texts.js";
+import { language, t } from "../texts.js";
 import { callOptions, callTagOf } from "./call.js";
+import { wordsFor } from "./catalogue.js";
+import { type News, concernOf, isDirect, isFresh, settingsIn, watchNews } from "./concerns.js";
 import { isPushEnabled, registeredWorker, worker } from "./device.js";
 import { permits } from "./rules.js";
 
 const KEY = "quorate.notify";
-/**
- * How long the user's notification settings are cached. A change made on another device takes effect here after this
- * time.
- */
-const RULES_CACHE_MS = 60_000;
-/**
- * Messages older than this cause no notification. Such messages were imported, or arrived while the machine was asleep.
- */
-const MESSAGE_AGE_MAX_MS = 3_600_000;
+/** A notification waits this long for the names that it shows. It then shows user names. */
+const NAMES_WAIT_MS = 2000;
 const canNotify = "Notification" in window;
 
 export const isNotifyEnabled = new Observable(
@@ -46,96 +33,81 @@ export async function requestPermission(): Promise<boolean> {
   return canNotify && (await Notification.requestPermission()) === "granted";
 }
 
-interface PushSettings {
-  rules: NotificationRules;
-  blocked: readonly { user: string }[];
+function canShow(): boolean {
+  return isNotifyEnabled.value && !document.hasFocus();
 }
 
-let cache: { user: number; until: number; settings: Promise<PushSettings> } | undefined;
-
-export function clearSettingsCache(): void {
-  cache = undefined;
-}
-
-function settingsOf(user: number): Promise<PushSettings> {
-  const before = cache?.user === user ? cache : undefined;
-  if (before && before.until > Date.now()) {
-    return before.settings;
-  }
-  const settings = Promise.all([chat.notifications.rules(), chat.quorate.get("/v1/me/blocked")]).then(
-    ([rules, { blocked }]) => ({ rules, blocked }),
-    () => before?.settings ?? { rules: { level: "mentions" as const }, blocked: [] },
-  );
-  cache = { user, until: Date.now() + RULES_CACHE_MS, settings };
-  return settings;
-}
-
-async function settingsIn({ summary }: Room, user: number): Promise<PushSettings> {
-  const { rules, blocked } = await settingsOf(user);
-  return { rules: { ...rules, level: summary.level ?? rules.level }, blocked };
-}
-
-async function isFollowed({ room, thread: seq }: Message): Promise<boolean> {
-  if (seq === undefined) {
-    return false;
-  }
-  const page = chat.quorate.get("/v1/rooms/{room}/threads/{seq}", { path: { room, seq }, query: { limit: 1 } });
-  return page.then(
-    ({ following }) => following,
-    () => false,
-  );
-}
-
-/** Asks a node, because any member can send a message that looks like a call. */
-async function isRinging({ kind, room, seq }: Message): Promise<boolean> {
-  const ask = () => chat.quorate.get("/v1/rooms/{room}/calls/{seq}", { path: { room, seq } }).catch(() => undefined);
-  return kind === "call" && ((await ask())?.ring_ms ?? 0) > 0;
-}
-
-async function notify(message: Message, at = message.sent_at): Promise<void> {
-  const { room: name, seq, thread, sender, sender_id } = message;
-  const [room, { me }, text] = [chat.room(name), chat, summaryOf(message)];
-  if (!isNotifyEnabled.value || document.hasFocus() || !room || !me || text === "" || sender_id === me.id) {
+async function notify({ message, room, concern }: News): Promise<void> {
+  const { seq, thread, sender, sender_id } = message;
+  await namesLoaded([sender_id ?? sender, ...(Array.isArray(message.mentions) ? message.mentions : [])], room);
+  const title =
+    concern === "reminder" ? wordsFor("reminder", language.value) : titleIn(room, nameOf(sender_id, sender));
+  const body = summaryOf(message).slice(0, 200);
+  // Nodes push a missed call even while the page is open.
+  if (body === "" || (concern === "call" && isPushEnabled.value)) {
     return;
   }
-  const isMentioned = mentionsUser(message, me);
-  const isDirect = room.summary.kind === "direct";
-  if (
-    room.summary.muted === true
-    || message.kind === "system"
-    || Date.now() - Date.parse(at) > MESSAGE_AGE_MAX_MS
-    || (await isRinging(message))
-  ) {
-    return;
+  const open = parseRoute(location.hash);
+  if (canShow()) {
+    await show(title, { page: "room", room: room.name, side: thread, at: seq }, { body, tag: room.name });
+  } else if ((concern === "reminder" || concern === "keyword") && !(open.page === "room" && open.room === room.name)) {
+    showNotice(`${title}: ${body}`);
   }
-  const { rules, blocked } = await settingsIn(room, me.id);
-  // A reply in a followed thread notifies at the same levels as a mention.
-  const isForUser = isDirect || isMentioned || (rules.level === "mentions" && (await isFollowed(message)));
-  if (blocked.some(({ user }) => user === sender) || !permits(rules, isForUser ? "mention" : "message", new Date())) {
-    return;
-  }
-  const route = { page: "room", room: name, side: thread, at: seq } as const;
-  await show(nameOf(sender_id, sender), room, route, { body: text.slice(0, 200), tag: name });
 }
 
-/** Asks a node, because only the first edit that mentions the user notifies. */
-async function notifyOfEdit({ rev, mentions, attributes }: FeedEvents["edit"]): Promise<void> {
-  const isMentioned = mentionsUser({ mentions, attributes }, chat.me);
-  if (isMentioned && isNotifyEnabled.value && !document.hasFocus()) {
-    const page = await chat.quorate.mentions.list({ unread: mentions !== "room" }).catch(() => undefined);
-    const message = page?.mentions.find((one) => one.rev === rev)?.message;
-    await (message && notify(message, message.edited_at));
+/** The rooms whose invitation this page has shown. An inviter cannot notify again by withdrawing and inviting. */
+const invitedTo = new Set<string>();
+
+async function notifyOfInvitation({ room, invited }: FeedEvents["invitation"]): Promise<void> {
+  const key = `${chat.me?.id}/${room}`;
+  if (!invited || !canShow() || invitedTo.has(key) || !permits(await settingsIn(), new Date())) {
+    return;
   }
+  const { invitations } = await chat.quorate.get("/v1/me/invitations");
+  const found = invitations.find((one) => one.room === room && isFresh(one.at));
+  if (found && !invitedTo.has(key)) {
+    invitedTo.add(key);
+    await namesLoaded([found.by]);
+    const body = wordsFor("invitesToRoom", language.value).replace("{sender}", () => nameOf(found.by, found.by));
+    // With one tag, many invitations make one notification.
+    await show(found.title ?? t.invitations, { page: "home" }, { body, tag: "/invitation" });
+  }
+}
+
+export async function notifyOfFailedScheduled(): Promise<void> {
+  if (canShow() && permits(await settingsIn(), new Date())) {
+    const body = wordsFor("failedScheduled", language.value);
+    await show(t.scheduled, { page: "scheduled" }, { body, tag: "/scheduled" });
+  }
+}
+
+/** A notification cannot change once it is shown, so it waits for the profiles of these people and of the room's title. */
+function namesLoaded(people: readonly (number | string)[], room?: Room): Promise<void> {
+  return new Promise((resolve) => {
+    const finish = () => {
+      clearTimeout(timer);
+      stops.forEach((stop) => stop?.());
+      resolve();
+    };
+    const check = () => {
+      const others = room && !isDirect(room) ? room.others : undefined;
+      const missing = [...people, ...(others ?? [])].filter((one) => !chat.person(one));
+      if (missing.length === 0 && others?.length !== 0) {
+        finish();
+      }
+    };
+    const timer = setTimeout(finish, NAMES_WAIT_MS);
+    const stops = [chat.subscribe(check), room?.subscribe(check)];
+    check();
+  });
+}
+
+function titleIn(room: Room, who: string): string {
+  return isDirect(room) ? who : `${who} (${titleOf(room)})`;
 }
 
 /** Returns the notification, unless the worker had to show it. */
-async function show(
-  who: string,
-  room: Room,
-  route: Route,
-  content: NotificationOptions,
-): Promise<Notification | undefined> {
-  const title = room.summary.kind === "direct" ? who : `${who} (${titleOf(room)})`;
+async function show(title: string, route: Route, content: NotificationOptions): Promise<Notification | undefined> {
   const options = { ...content, icon: "page/icon.svg", data: hrefOf(route) };
   try {
     const notification = new Notification(title, options);
@@ -152,15 +124,18 @@ async function show(
   }
 }
 
-async function notifyOfCall({ room: name, from, video }: IncomingCall): Promise<Notification | undefined> {
-  const [room, { me }] = [chat.room(name), chat];
+async function notifyOfCall({ room: name, seq, from, video }: IncomingCall): Promise<Notification | undefined> {
+  const room = chat.room(name);
   // Nodes push a ringing call even while the page is open, and the worker then shows it.
-  if (!isNotifyEnabled.value || isPushEnabled.value || document.hasFocus() || !room || !me) {
+  if (!canShow() || isPushEnabled.value || !room || !(await concernOf(room, { seq, sender: from }, true)).notifies) {
     return undefined;
   }
-  return permits((await settingsIn(room, me.id)).rules, "mention", new Date())
-    ? show(nameOf(from, from), room, { page: "room", room: name }, callOptions(name, video, t))
-    : undefined;
+  await namesLoaded([from], room);
+  return show(
+    titleIn(room, nameOf(from, from)),
+    { page: "room", room: name },
+    callOptions(name, video, language.value),
+  );
 }
 
 async function closeInWorker(matches: (tag: string) => boolean): Promise<void> {
@@ -207,6 +182,5 @@ function closeCallsIfFocused(): void {
 calls.subscribe(followCalls);
 addEventListener("focus", closeCallsIfFocused);
 closeCallsIfFocused();
-chat.on("message", (message) => void notify(message));
-chat.on("edit", (edit) => void notifyOfEdit(edit));
-chat.on("blocked", clearSettingsCache);
+watchNews(canShow, notify);
+chat.on("invitation", (invitation) => void notifyOfInvitation(invitation).catch(() => undefined));

@@ -2,11 +2,12 @@ import type { Room } from "@quorate/client";
 import { FormDialog } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { t } from "../texts.js";
+import { isDirect } from "./concerns.js";
 
 const LEVELS = [undefined, "all", "mentions", "nothing"] as const;
 
 export function RoomLevel({ room }: { room: Room }): VNode {
-  const { kind, level, muted } = room.summary;
+  const { level, muted } = room.summary;
   const labels = { ...t.levels, mentions: t.inbox };
   const save = (form: HTMLFormElement) => {
     const chosen = LEVELS.find((one) => one === new FormData(form).get("level"));
@@ -17,7 +18,7 @@ export function RoomLevel({ room }: { room: Room }): VNode {
     <FormDialog title={t.notifications} submitLabel={t.save} onSubmit={save}>
       <fieldset class="options">
         <legend>{t.notifyOf}</legend>
-        {LEVELS.filter((one) => one !== "mentions" || kind !== "direct").map((one) => (
+        {LEVELS.filter((one) => one !== "mentions" || !isDirect(room)).map((one) => (
           <label key={one}>
             <input type="radio" name="level" value={one} defaultChecked={one === (muted ? "nothing" : level)} />
             {one ? labels[one] : t.generalLevel}

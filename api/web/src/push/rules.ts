@@ -1,16 +1,37 @@
-// Nodes send no push notifications while the web page is open. So the page decides itself which messages cause a
-// notification, by the same rules as the nodes.
+// What the open page decides without a node. Nodes push nothing while the page is open, so the page notifies by itself.
+// For a message it asks a node. `test/push-rules.test.js` holds these functions and the nodes to one table of cases.
 
-import type { NotificationRules, PushMessage } from "@quorate/client";
+import type { NotificationPreferences, NotificationRules } from "@quorate/client";
 
-export function permits({ level, quiet_hours }: NotificationRules, reason: PushMessage["reason"], now: Date): boolean {
-  if (level === "nothing" || (level === "mentions" && reason === "message")) {
+export type Settings = NotificationRules & Partial<NotificationPreferences>;
+
+export function isPaused({ paused_until }: Partial<NotificationPreferences>, now: Date): boolean {
+  return paused_until !== undefined && now.getTime() < Date.parse(paused_until);
+}
+
+/** Whether something that concerns the user may notify them now. It decides for what has no message. */
+export function permits(settings: Settings, now: Date): boolean {
+  if (settings.level === "nothing" || isPaused(settings, now)) {
     return false;
   }
-  if (!quiet_hours) {
+  if (!settings.quiet_hours) {
     return true;
   }
-  const { from, to, time_zone: timeZone } = quiet_hours;
+  const { from, to, time_zone: timeZone } = settings.quiet_hours;
   const time = now.toLocaleTimeString("en-GB", { timeZone, hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
   return from <= to ? time < from || time >= to : time < from && time >= to;
+}
+
+/** Whether a node could find a keyword in a message. It spares the nodes a request for each message of a busy room. */
+export function mayHaveKeyword(
+  { text = "", attributes }: { text?: string; attributes?: Record<string, unknown> },
+  keywords: readonly string[] = [],
+): boolean {
+  const folded = fold(text);
+  // The nodes search the HTML of a Matrix client in place of the text.
+  return keywords.some((keyword) => attributes?.matrix_html !== undefined || folded.includes(fold(keyword)));
+}
+
+function fold(text: string): string {
+  return text.normalize("NFKC").toUpperCase().replace(/\s/gu, "");
 }

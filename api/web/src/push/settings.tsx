@@ -1,11 +1,18 @@
-import type { NotificationRules } from "@quorate/client";
+import type { NotificationPreferencesPatch, NotificationRules } from "@quorate/client";
 import { Dialog, useStore } from "@quorate/react/internal";
 import type { TargetedEvent, VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { chat, errorText } from "../chat.js";
-import { t } from "../texts.js";
+import { languages, t } from "../texts.js";
+import { clearSettingsCache } from "./concerns.js";
 import { canPush, isPushEnabled, subscribe, unsubscribe } from "./device.js";
-import { clearSettingsCache, requestPermission, isNotifyEnabled, setNotifyEnabled } from "./notify.js";
+import { requestPermission, isNotifyEnabled, setNotifyEnabled } from "./notify.js";
+import { changePreferences, preferences } from "./preferences.js";
+import { texts } from "./settings-texts.js";
+
+/** The limits of the nodes. */
+const KEYWORDS_MAX = 50;
+const KEYWORD_CHARS_MAX = 64;
 
 export function NotificationSettings(): VNode {
   const [rules, setRules] = useState<NotificationRules | string>(t.loading);
@@ -55,21 +62,21 @@ function ThisDevice(): VNode {
         setProblem(t.notifyRefused);
       }
     } catch (error) {
-      setProblem(error instanceof DOMException ? t.pushFailed : errorText(error));
+      setProblem(error instanceof DOMException ? texts().pushFailed : errorText(error));
     }
     setWanted(undefined);
   };
 
   return (
     <fieldset class="options">
-      <legend>{t.onThisDevice}</legend>
+      <legend>{texts().onThisDevice}</legend>
       <label>
         <input
           type="checkbox"
           checked={isNotifyEnabled.value}
           onChange={({ currentTarget }) => void notify(currentTarget)}
         />
-        {t.notify}
+        {texts().notify}
       </label>
       <label>
         <input
@@ -78,9 +85,9 @@ function ThisDevice(): VNode {
           disabled={!canPush}
           onChange={({ currentTarget }) => void push(currentTarget)}
         />
-        {t.pushHere}
+        {texts().pushHere}
       </label>
-      <small role="status">{canPush ? wanted !== undefined && t.connecting : t.noPush}</small>
+      <small role="status">{canPush ? wanted !== undefined && t.connecting : texts().noPush}</small>
       <p class="qr-problem" role="alert">
         {problem}
       </p>
@@ -93,17 +100,30 @@ function Rules({ stored }: { stored: NotificationRules }): VNode {
   const [level, setLevel] = useState(stored.level);
   const [isQuiet, setIsQuiet] = useState(stored.quiet_hours !== undefined);
   const [hours, setHours] = useState(stored.quiet_hours ?? { from: "22:00", to: "07:00", time_zone: here });
+  /** Only the preferences that the user changes are sent, so that those from another device stay. */
+  const [changes, setChanges] = useState<Changes>({});
   const [status, setStatus] = useState<{ done?: string; problem?: string }>({});
   const zones = [...new Set([here, hours.time_zone, ...Intl.supportedValuesOf("timeZone")])].sort();
 
   const save = async () => {
     if (isQuiet && hours.from === hours.to) {
-      setStatus({ problem: t.sameTimes });
+      setStatus({ problem: texts().sameTimes });
+      return;
+    }
+    const keywords = changes.keywords?.split(/[,，、]/u).flatMap((word) => word.trim() || []);
+    if (
+      keywords
+      && (keywords.length > KEYWORDS_MAX || keywords.some((one) => Array.from(one).length > KEYWORD_CHARS_MAX))
+    ) {
+      setStatus({ problem: texts().tooManyKeywords(KEYWORDS_MAX, KEYWORD_CHARS_MAX) });
       return;
     }
     try {
       setStatus({ done: t.sending });
       await chat.notifications.setRules({ level, quiet_hours: isQuiet ? hours : undefined });
+      if (Object.keys(changes).length > 0) {
+        await changePreferences({ ...changes, keywords });
+      }
       clearSettingsCache();
       setStatus({ done: t.saved });
     } catch (error) {
@@ -153,20 +173,20 @@ function Rules({ stored }: { stored: NotificationRules }): VNode {
               setIsQuiet(currentTarget.checked);
             }}
           />
-          {t.quietHours}
+          {texts().quietHours}
         </label>
         {isQuiet && (
           <div class="quiet-hours">
             <label>
-              {t.quietFrom}
+              {texts().quietFrom}
               <input type="time" {...field("from")} />
             </label>
             <label>
-              {t.quietTo}
+              {texts().quietTo}
               <input type="time" {...field("to")} />
             </label>
             <label>
-              {t.timeZone}
+              {texts().timeZone}
               <select {...field("time_zone")}>
                 {zones.map((zone) => (
                   <option key={zone} value={zone}>
@@ -178,6 +198,7 @@ function Rules({ stored }: { stored: NotificationRules }): VNode {
           </div>
         )}
       </div>
+      <Preferences changes={changes} onChange={setChanges} />
       <p class="qr-problem" role="alert">
         {status.problem}
       </p>
@@ -190,5 +211,60 @@ function Rules({ stored }: { stored: NotificationRules }): VNode {
         </button>
       </div>
     </form>
+  );
+}
+
+/** The keywords are as typed. */
+type Changes = Omit<NotificationPreferencesPatch, "keywords"> & { keywords?: string };
+
+function Preferences({ changes, onChange }: { changes: Changes; onChange: (changes: Changes) => void }): VNode | null {
+  useStore(preferences);
+  const stored = preferences.value;
+  if (!stored) {
+    return null;
+  }
+  const language = changes.language ?? stored.language ?? "en";
+  const names = new Map(Object.entries(languages).map(([code, texts]) => [code, texts.language]));
+  return (
+    <>
+      <label>
+        {texts().keywords}
+        <input
+          value={changes.keywords ?? stored.keywords.join(", ")}
+          aria-describedby="keywords-hint"
+          onInput={({ currentTarget }) => {
+            onChange({ ...changes, keywords: currentTarget.value });
+          }}
+        />
+      </label>
+      <small id="keywords-hint">{texts().keywordsHint}</small>
+      <label>
+        {texts().notificationLanguage}
+        <select
+          value={language}
+          onChange={({ currentTarget }) => {
+            onChange({ ...changes, language: currentTarget.value });
+          }}
+        >
+          {[...new Set([...names.keys(), language])].map((code) => (
+            <option key={code} value={code}>
+              {names.get(code) ?? code}
+            </option>
+          ))}
+        </select>
+      </label>
+      <div class="options">
+        <label>
+          <input
+            type="checkbox"
+            checked={changes.mail_has_text ?? stored.mail_has_text}
+            onChange={({ currentTarget }) => {
+              onChange({ ...changes, mail_has_text: currentTarget.checked });
+            }}
+          />
+          {texts().mailHasText}
+        </label>
+      </div>
+    </>
   );
 }

@@ -10,6 +10,7 @@ import { InboxLink } from "../mentions/view.js";
 import { InviteButton } from "../invites/button.js";
 import { NewVersion } from "../offline/version.js";
 import { NotificationOffer } from "../push/offer.js";
+import { PauseSign } from "../push/pause.js";
 import { type Route, hrefOf } from "../routing/route.js";
 import { StatusLine } from "../account/profile.js";
 import { Help, Settings } from "../account/settings.js";
@@ -66,6 +67,7 @@ export function Sidebar({ route }: { route: Route }): VNode {
           </button>
         )}
       </header>
+      <PauseSign />
       <Find isOpen={isFinding} setIsOpen={setIsFinding} />
       {!isFinding && (
         <div class="qr-scroll-area">

@@ -1,8 +1,9 @@
 import { ScheduledList } from "@quorate/react";
-import { Icon, useScheduled } from "@quorate/react/internal";
+import { Icon, Observable, useScheduled } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
-import { showNotice } from "../chat.js";
+import { chat, showNotice } from "../chat.js";
+import { notifyOfFailedScheduled } from "../push/notify.js";
 import { hrefOf } from "../routing/route.js";
 import { t } from "../texts.js";
 
@@ -23,7 +24,9 @@ export function ScheduledView(): VNode {
 }
 
 /** The number of failures that the user was told of. It outlives the link, which the finder replaces. */
-let reported = 0;
+export const failedCount = new Observable(0);
+/** The user whose scheduled messages were last counted. */
+let countedFor: number | undefined;
 
 /** Leads to the scheduled messages if there are any, and reports those that were not sent. */
 export function ScheduledLink({ isOpen }: { isOpen: boolean }): VNode | false {
@@ -32,10 +35,18 @@ export function ScheduledLink({ isOpen }: { isOpen: boolean }): VNode | false {
   const failures = all.filter(({ failure }) => failure !== undefined).length;
   const hasFailed = failures > 0;
   useEffect(() => {
-    if (failures > reported) {
-      showNotice(t.scheduledFailed);
+    if (!value) {
+      return;
     }
-    reported = value ? failures : reported;
+    const isFirst = countedFor !== chat.me?.id;
+    if (failures > (isFirst ? 0 : failedCount.value)) {
+      showNotice(t.scheduledFailed);
+      // What failed before the page was opened has been pushed.
+      if (!isFirst) {
+        notifyOfFailedScheduled().catch(() => undefined);
+      }
+    }
+    [countedFor, failedCount.value] = [chat.me?.id, failures];
   }, [value]);
   return (
     all.length > 0 && (

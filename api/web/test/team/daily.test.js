@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { LONG, eventually } from "../../../sdk/typescript/test/until.js";
 import { PHONE, checkAppearance, useFixture } from "../fixture.js";
+import { recordNotifications } from "../notifications.js";
 
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const item = (page, name) => page.getByRole("menuitem", { name });
@@ -15,6 +16,7 @@ describe("the daily things", LONG, () => {
     const ada = await fixture.newUser(t, "ada");
     const room = await ada.create({ room: "den", kind: "group" });
     const page = await fixture.open(t, ada, "#/room/den");
+    const shown = await recordNotifications(page);
     const size = page.viewportSize();
     await page.setViewportSize(PHONE.viewport);
     await page.locator(".qr-composer textarea").fill("Good **morning**");
@@ -37,6 +39,7 @@ describe("the daily things", LONG, () => {
     await ada.schedule("den", { ...message, client_id: name }, new Date(Date.now() + 5000));
     await button(page, "Archive the room").click();
     await page.getByText("This room is archived").waitFor();
+    await shown("Scheduled messages: Your scheduled message was not sent");
     await page.getByRole("link", { name: "was not sent" }).click();
     await page.getByText("read-only or archived").waitFor();
     assert.equal(await page.locator(".qr-room").count(), 0);

@@ -2,6 +2,7 @@ import type { IncomingCall } from "@quorate/client";
 import { type ReactNode, useRef } from "react";
 import { useUi } from "../context/ui.js";
 import { UserAvatar } from "../ui/avatar.js";
+import { useLoaded } from "../ui/loaded.js";
 import { useStore } from "../ui/observable.js";
 import { useCallAction, useCalls } from "./hooks.js";
 import { CallIcon } from "./icons.js";
@@ -16,8 +17,11 @@ export function Ringing({ call }: { call: IncomingCall }): ReactNode {
   const dialog = useRef<HTMLDialogElement>(null);
   const content = useRef<HTMLDivElement>(null);
   useStore(chat);
+  // The call is silent if it would notify no phone, as during a pause. An older node cannot say.
+  const { value: concern, error } = useLoaded(() => chat.notifications.concern(call.room, call.seq));
+  const isAudible = concern?.notifies ?? error !== undefined;
   // The microphone of a running call would pick up the tone.
-  useTone(current ? undefined : "incoming");
+  useTone(isAudible && !current ? "incoming" : undefined);
   useLayoutEffect(() => {
     const element = dialog.current;
     element?.showModal();

@@ -17,8 +17,9 @@ export function RoomSections({ open, only }: { open: string | undefined; only?: 
     room.name === open || room.unread + room.threadUnread + room.threadMentions > 0 || room.summary.marked_unread;
   const favourites = rooms.filter((room) => chat.isFavourite(room));
   const others = rooms.filter((room) => !chat.isFavourite(room));
-  const named = others.filter(({ summary }) => summary.kind !== "direct");
-  const direct = others.filter(({ summary }) => summary.kind === "direct");
+  const isDirect = ({ summary }: Room) => summary.direct === true || summary.kind === "direct";
+  const named = others.filter((room) => !isDirect(room));
+  const direct = others.filter(isDirect);
   const sections = [
     useSection(t.favourites, favourites, open),
     useSection(t.rooms, named, open),

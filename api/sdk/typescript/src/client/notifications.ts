@@ -1,8 +1,12 @@
 import type { ResponseOf, CallOptions } from "./calls.js";
+import type { components } from "../schema.js";
 import { has } from "../util/has.js";
 import type { Quorate } from "./quorate.js";
 
 export type NotificationRules = ResponseOf<"get", "/v1/me/notifications">;
+export type NotificationPreferences = ResponseOf<"get", "/v1/me/notifications/preferences">;
+export type NotificationPreferencesPatch = components["schemas"]["NotificationPreferencesPatch"];
+export type MessageConcern = ResponseOf<"get", "/v1/rooms/{room}/messages/{seq}/concern">;
 export type Device = ResponseOf<"get", "/v1/me/devices">["devices"][number];
 
 /** The notification that a service worker or a webhook receives. */
@@ -25,6 +29,16 @@ export interface PushMessage {
   readonly call?: true;
   /** Set if this only says that the call with this `room` and `seq` no longer rings. */
   readonly stop_ringing?: true;
+  /**
+   * What has happened, unless it is a message or a ringing call: `missed_call`, `reminder`, `invitation` or
+   * `scheduled_failed`. Later releases may add values. The last two have no message, and their `seq` is 0.
+   */
+  readonly event?: string;
+  /**
+   * What to show: with display names, without Markdown's signs, and in the user's language. `sender` is left out if
+   * `title` or `text` names the sender.
+   */
+  readonly shown?: { readonly title: string; readonly sender?: string; readonly text: string };
 }
 
 /** The result of `toJSON()` on a browser's `PushSubscription`. */
@@ -50,6 +64,8 @@ export interface DeviceOptions {
   exclusive?: boolean;
   /** Sends a notification again, with the same `id`, if it may not have arrived. By default none is sent twice. */
   atLeastOnce?: boolean;
+  /** Also sends the notifications without a message, such as of an invitation. Needs cluster version 7. */
+  allEvents?: boolean;
 }
 
 /** The user's push rules and devices. While the user has an open feed, nodes notify only of calls. */
@@ -68,6 +84,24 @@ export class Notifications {
   /** Replaces the rules, for all devices. */
   async setRules(rules: NotificationRules): Promise<void> {
     await this.#quorate.put("/v1/me/notifications", { body: rules });
+  }
+
+  /**
+   * Returns the pause, the keywords and the language. A `data` event for `notification-preferences` reports changes.
+   * Needs cluster version 7.
+   */
+  preferences(): Promise<NotificationPreferences> {
+    return this.#quorate.get("/v1/me/notifications/preferences");
+  }
+
+  /** Changes the given preferences, and keeps the others. `paused_until: null` ends a pause. */
+  async updatePreferences(patch: NotificationPreferencesPatch): Promise<void> {
+    await this.#quorate.patch("/v1/me/notifications/preferences", { body: patch });
+  }
+
+  /** Returns whether a message notifies the user now, and why. Ask it before you show a notification of your own. */
+  concern(room: string, seq: number): Promise<MessageConcern> {
+    return this.#quorate.get("/v1/rooms/{room}/messages/{seq}/concern", { path: { room, seq } });
   }
 
   /** Returns the `applicationServerKey` for `pushManager.subscribe()`. */
@@ -93,6 +127,7 @@ export class Notifications {
       ...(typeof options.secret === "string" ? { secret: options.secret } : {}),
       ...(options.exclusive ? { exclusive: true } : {}),
       ...(options.atLeastOnce ? { at_least_once: true } : {}),
+      ...(options.allEvents ? { all_events: true } : {}),
     };
     await this.#quorate.put("/v1/me/devices/{device}/push", { path: { device }, body });
   }

@@ -1,0 +1,122 @@
+// Finds the messages that notify the user while the page is open. A node decides, by the rule that it has for pushes.
+
+import { type FeedEvents, type Message, type MessageConcern, type Room, mentionsUser } from "@quorate/client";
+import { chat } from "../chat.js";
+import { currentPreferences } from "./preferences.js";
+import { type Settings, mayHaveKeyword, permits } from "./rules.js";
+
+/** A level or quiet hours that were changed on another device take effect here after this time at the latest. */
+const RULES_CACHE_MS = 60_000;
+/** Older messages cause no notification. They were imported, or arrived while the machine was asleep. */
+const MESSAGE_AGE_MAX_MS = 3_600_000;
+/** If this many messages wait for a node's answer, only mentions are added. At twice as many, nothing is. */
+const WAITING_MAX = 500;
+
+/** A message that notifies the user. */
+export interface News {
+  readonly message: Message;
+  readonly room: Room;
+  readonly concern: string | undefined;
+}
+
+type Stored = Settings & { blocked: readonly { user: string }[] };
+
+let cache: { user: number | undefined; until: number; settings: Promise<Stored> } | undefined;
+
+export function clearSettingsCache(): void {
+  cache = undefined;
+}
+
+/** Returns the user's settings, with the level of the room if one is given. */
+export async function settingsIn(room?: Room): Promise<Stored> {
+  const user = chat.me?.id;
+  const before = cache?.user === user ? cache : undefined;
+  if (!cache || !before || before.until <= Date.now()) {
+    const settings = Promise.all([chat.notifications.rules(), chat.quorate.get("/v1/me/blocked")]).then(
+      ([rules, { blocked }]) => ({ ...rules, blocked }),
+      () => before?.settings ?? { level: "mentions" as const, blocked: [] },
+    );
+    cache = { user, until: Date.now() + RULES_CACHE_MS, settings };
+  }
+  const stored = await cache.settings;
+  const level = room?.summary.muted ? "nothing" : (room?.summary.level ?? stored.level);
+  return { ...stored, ...(await currentPreferences()), level };
+}
+
+export function isDirect({ summary }: Room): boolean {
+  return summary.direct === true || summary.kind === "direct";
+}
+
+/** Asks a node. If none can answer, as during an upgrade, mentions and direct messages still notify. */
+export async function concernOf(room: Room, message: Pick<Message, "seq" | "sender">, isForUser: boolean) {
+  return chat.notifications.concern(room.name, message.seq).catch(async (): Promise<MessageConcern> => {
+    const settings = await settingsIn(room);
+    const isBlocked = settings.blocked.some(({ user }) => user === message.sender);
+    return { notifies: (isForUser || settings.level === "all") && !isBlocked && permits(settings, new Date()) };
+  });
+}
+
+/**
+ * Calls `tell` once for each message that notifies, in their order. While `wantsAll` is false, it asks only about
+ * reminders and keywords, for which the list of rooms has no sign.
+ */
+export function watchNews(wantsAll: () => boolean, tell: (news: News) => Promise<void>): void {
+  let [queue, waiting] = [Promise.resolve(), 0];
+  const enqueue = (isMentioned: boolean, work: () => Promise<News | undefined>) => {
+    const user = chat.me?.id;
+    if (waiting < (isMentioned ? 2 : 1) * WAITING_MAX) {
+      waiting++;
+      queue = queue
+        .then(work)
+        .then((news) => (news && chat.me?.id === user ? tell(news) : undefined))
+        .catch(() => undefined)
+        .finally(() => waiting--);
+    }
+  };
+  chat.on("message", (message) => {
+    const isSkipped = message.sender_id === chat.me?.id && !chat.room(message.room)?.isNotes;
+    if (!isSkipped && isFresh(message.sent_at) && !message.streaming && message.kind !== "system") {
+      const all = wantsAll();
+      // The first message of a new chat can arrive before its room is loaded.
+      enqueue(mentionsUser(message, chat.me), async () => newsOfMessage(await chat.open(message.room), message, all));
+    }
+  });
+  chat.on("edit", (edit) => {
+    const room = chat.room(edit.room);
+    const isMentioned = mentionsUser(edit, chat.me);
+    // An edit may add a mention, or end a streaming message or a call.
+    const mayNotify = isMentioned || edit.streaming === false || edit.attributes?.call !== undefined;
+    if (room && mayNotify && (wantsAll() || edit.streaming === false)) {
+      enqueue(isMentioned, () => newsOfEdit(room, edit));
+    }
+  });
+}
+
+async function newsOfMessage(room: Room, message: Message, wantsAll: boolean): Promise<News | undefined> {
+  const isForUser = mentionsUser(message, chat.me) || (isDirect(room) && !room.isNotes);
+  const isCandidate =
+    room.isNotes
+    || mayHaveKeyword(message, (await currentPreferences())?.keywords)
+    || (wantsAll && (isForUser || message.thread !== undefined || (await settingsIn(room)).level === "all"));
+  if (!isCandidate) {
+    return undefined;
+  }
+  const { notifies, concern, rev = message.rev } = await concernOf(room, message, isForUser);
+  // A later revision is that of an edit, which has its own event. A ringing call has its own notification.
+  return notifies && rev <= message.rev && concern !== "call" ? { message, room, concern } : undefined;
+}
+
+async function newsOfEdit(room: Room, { seq, rev }: FeedEvents["edit"]): Promise<News | undefined> {
+  const answer = await chat.notifications.concern(room.name, seq);
+  if (answer.rev !== rev) {
+    return undefined;
+  }
+  const message = await chat.quorate.get("/v1/rooms/{room}/messages/{seq}", { path: { room: room.name, seq } });
+  return isFresh(message.edited_at ?? message.sent_at) ? { message, room, concern: answer.concern } : undefined;
+}
+
+export function isFresh(at: string): boolean {
+  return Date.now() - Date.parse(at) <= MESSAGE_AGE_MAX_MS;
+}
+
+chat.on("blocked", clearSettingsCache);
