@@ -4,6 +4,7 @@ import type { Quorate } from "./client/quorate.js";
 export type NewInviteLink = BodyOf<"post", "/v1/invite-links">;
 export type InviteLinkList = ResponseOf<"get", "/v1/invite-links">;
 export type InvitePreview = ResponseOf<"post", "/v1/invite-links/preview">;
+export type RecipientList = ResponseOf<"post", "/v1/invite-links/recipients">;
 export type InvitePolicy = ResponseOf<"get", "/v1/policy/invites">;
 
 /** The links with which people make an account and join rooms. */
@@ -22,6 +23,11 @@ export class InviteLinks {
   /** Sends a link that works once. */
   async mail(body: BodyOf<"post", "/v1/invite-links/mail">, options: CallOptions = {}): Promise<void> {
     await this.#quorate.post("/v1/invite-links/mail", { ...options, body });
+  }
+
+  /** Finds the addresses in a typed list, a CSV, vCards or a saved mail. It sends nothing. */
+  recipients(body: BodyOf<"post", "/v1/invite-links/recipients">, options: CallOptions = {}): Promise<RecipientList> {
+    return this.#quorate.post("/v1/invite-links/recipients", { ...options, body, withoutKey: true });
   }
 
   /** Returns the roles that the caller may give, and the caller's open links. Admins get everybody's. */

@@ -1,23 +1,20 @@
-import type { NewInviteLink, User } from "@quorate/client";
+import type { NewInviteLink, RecipientList, User } from "@quorate/client";
 import type { VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { chat } from "../chat.js";
-import { codeOf, links, refusalOf } from "./requests.js";
+import { Recipients, type Refusals, readFile } from "./recipients.js";
+import { codeOf, links, listProblemOf, refusalOf } from "./requests.js";
 import { inviteTexts } from "./texts.js";
 
 const OUTBOX_CHECK_MS = 3000;
+/** The list is read once typing has paused this long. */
+const TYPING_PAUSE_MS = 400;
 
 interface Properties {
   terms: Omit<NewInviteLink, "uses_max">;
   /** The imported people who cannot sign in yet. */
   waiting: readonly User[];
   onChange: () => void;
-}
-
-/** Reads addresses as people paste them, also as `Name <address>`. An entry without one is kept, so that it is reported. */
-function addressesIn(text: string): string[] {
-  const entries = text.replace(/"[^"@]*"/g, "").split(/[,;\n，；]/);
-  return [...new Set(entries.flatMap((entry) => entry.match(/[^\s<>"]+@[^\s<>"]+/g) ?? entry.trim()))].filter(Boolean);
 }
 
 /** Returns whether the outbox has stopped shrinking. Only admins may read it. */
@@ -51,42 +48,75 @@ function useIsOutboxStuck(hasQueued: boolean): boolean {
 
 export function ByMail({ terms, waiting, onChange }: Properties): VNode {
   const texts = inviteTexts();
-  const [typed, setTyped] = useState("");
+  const [{ typed, column }, setInput] = useState<{ typed: string; column?: string }>({ typed: "" });
+  const [shown, setShown] = useState<{ list: RecipientList; refusals: Refusals }>();
   const [isBusy, setIsBusy] = useState(false);
-  const [sent, setSent] = useState(0);
-  const [problems, setProblems] = useState<string[]>([]);
+  const [problem, setProblem] = useState("");
+  const sent = [...(shown?.refusals.values() ?? [])].filter((refusal) => refusal === "").length;
   const isStuck = useIsOutboxStuck(sent > 0 && !isBusy);
+  const stopPreview = useRef<() => void>(() => undefined);
 
-  /** Returns the addresses that got no invitation. */
-  const send = async (addresses: string[], given: typeof terms) => {
-    const left = new Set(addresses);
+  const fail = (error: unknown) => {
+    setShown(undefined);
+    setProblem(listProblemOf(error));
+  };
+  /** Takes a new list, and shows what is understood of it. The text of a file is taken only if it can be read. */
+  const preview = (input: { typed: string; column?: string }, isTyped = false) => {
+    stopPreview.current();
+    let isCurrent = true;
+    const show = (list: RecipientList) => {
+      if (isCurrent) {
+        setInput(input);
+        setShown(list.entries.length > 0 ? { list, refusals: new Map() } : undefined);
+        setProblem("");
+      }
+    };
+    const read = () => {
+      links.recipients({ text: input.typed, column: input.column }).then(show, (error: unknown) => {
+        if (isCurrent) {
+          fail(error);
+        }
+      });
+    };
+    const timer = setTimeout(read, isTyped ? TYPING_PAUSE_MS : 0);
+    stopPreview.current = () => {
+      isCurrent = false;
+      clearTimeout(timer);
+    };
+    if (isTyped) {
+      setInput(input);
+    }
+  };
+  /** Returns the entries that got no invitation, one on each line. */
+  const send = async (reading: Promise<RecipientList>, given: typeof terms) => {
+    stopPreview.current();
     setIsBusy(true);
-    setSent(0);
-    setProblems([]);
-    for (const email of addresses) {
-      try {
-        await links.mail({ ...given, email });
-        left.delete(email);
-        setSent(addresses.length - left.size);
-      } catch (error) {
-        setProblems((before) => [...before, `${email}: ${refusalOf(error)}`]);
+    setProblem("");
+    try {
+      const [list, refusals] = [await reading, new Map<string, string>()];
+      setShown({ list, refusals });
+      for (const email of list.entries.flatMap((entry) => entry.email ?? [])) {
+        const error: unknown = await links.mail({ ...given, email }).catch((error: unknown) => error);
+        refusals.set(email, error === undefined ? "" : refusalOf(error));
+        setShown({ list, refusals });
         // Other errors would meet the next address too.
-        if (!["already_exists", "bad_request", "conflict"].includes(codeOf(error))) {
+        if (error !== undefined && !["already_exists", "bad_request", "conflict"].includes(codeOf(error))) {
+          setProblem(refusalOf(error));
           break;
         }
       }
+      const left = list.entries.filter(({ email = "" }) => refusals.get(email) !== "");
+      return left.map(({ text }) => text).join("\n");
+    } finally {
+      setIsBusy(false);
+      onChange();
     }
-    setIsBusy(false);
-    onChange();
-    return [...left].join("\n");
   };
   const inviteAll = () => {
     if (!isBusy) {
+      const entries = waiting.map(({ email = "" }) => ({ line: 0, name: "", text: email, email }));
       // One click must not make everybody an admin.
-      void send(
-        waiting.flatMap(({ email }) => email ?? []),
-        { ...terms, role: "user" },
-      );
+      void send(Promise.resolve({ entries, columns: [] }), { ...terms, role: "user" });
     }
   };
 
@@ -95,7 +125,9 @@ export function ByMail({ terms, waiting, onChange }: Properties): VNode {
       onSubmit={(event) => {
         event.preventDefault();
         if (!isBusy) {
-          void send(addressesIn(typed), terms).then(setTyped);
+          send(links.recipients({ text: typed, column }), terms).then((left) => {
+            setInput({ typed: left });
+          }, fail);
         }
       }}
     >
@@ -122,12 +154,38 @@ export function ByMail({ terms, waiting, onChange }: Properties): VNode {
           spellcheck={false}
           placeholder="ada@example.org, ben@example.org"
           onInput={({ currentTarget }) => {
-            setTyped(currentTarget.value);
+            preview({ typed: currentTarget.value }, true);
           }}
         />
       </label>
+      <label>
+        {texts.file}
+        <input
+          type="file"
+          disabled={isBusy}
+          onChange={({ currentTarget }) => {
+            const file = currentTarget.files?.[0];
+            if (file) {
+              readFile(file).then((text) => {
+                preview({ typed: text });
+              }, fail);
+            }
+            currentTarget.value = "";
+          }}
+        />
+      </label>
+      {shown && (
+        <Recipients
+          {...shown}
+          onColumn={(chosen) => {
+            if (!isBusy) {
+              preview({ typed, column: chosen });
+            }
+          }}
+        />
+      )}
       <p class="qr-problem" role="alert">
-        {(isStuck ? [...problems, texts.stuck] : problems).join("\n")}
+        {isStuck ? `${problem}\n${texts.stuck}`.trim() : problem}
       </p>
       <div class="qr-choices">
         <small class="saved" role="status" aria-busy={isBusy}>

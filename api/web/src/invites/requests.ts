@@ -9,6 +9,13 @@ export function codeOf(error: unknown): string {
   return error instanceof QuorateError && error.cause === undefined ? error.code : "";
 }
 
+/** Returns why a list of people could not be read. */
+export function listProblemOf(error: unknown): string {
+  return error instanceof QuorateError && ["invalid", "too_large"].includes(error.code)
+    ? inviteTexts().unreadList(error.detail)
+    : errorText(error);
+}
+
 /** Returns why a link was not made or sent. */
 export function refusalOf(error: unknown): string {
   const texts = inviteTexts();

@@ -7,3 +7,4 @@ mod command_line;
 mod doctor;
 mod export;
 mod import;
+mod invitations;
