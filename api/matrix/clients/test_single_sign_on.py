@@ -444,13 +444,19 @@ def test_a_verified_address_links_once_and_a_name_never(nodes, issuer, monkeypat
     linked = issuer.sign_in(person, email=claims["email"].upper(), info=claims)
     assert name_of(linked) == name
     assert [it["address"].lower() for it in linked.get(f"{CLIENT}/account/3pid")["threepids"]] == [claims["email"]]
-    assert name_of(issuer.sign_in(token(), **claims)) != name
+    assert "belongs to an account" in log_in(issuer.login_token(token(), **claims)).json()["error"]
 
 
-@pytest.mark.parametrize("fields", [{"bot": True}, {"role": "service"}, {"password": PASSWORD}, {"password": None}])
-def test_only_an_unused_account_of_a_person_links(nodes, issuer, fields):
+@pytest.mark.parametrize("fields", [{"bot": True}, {"role": "service"}])
+def test_only_the_account_of_a_person_links(nodes, issuer, fields):
     name, claims = imported(nodes, **fields)
     assert name_of(issuer.sign_in(token(), **claims)) != name
+
+
+@pytest.mark.parametrize("fields", [{"password": PASSWORD}, {"password": None}])
+def test_a_used_account_neither_links_nor_gets_a_twin(nodes, issuer, fields):
+    _, claims = imported(nodes, **fields)
+    assert "belongs to an account" in log_in(issuer.login_token(token(), **claims)).json()["error"]
 
 
 def test_a_group_gives_a_room_and_takes_it_away(nodes, issuer, monkeypatch):

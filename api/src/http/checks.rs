@@ -4,6 +4,7 @@
 use quorate_client::wire::NewNode;
 use quorate_client::wire::schema::NUMBER_MAX;
 use quorate_service::address::{NODE_ID_MAX, authority, check_client_url, check_peer_addr};
+use quorate_service::names::email;
 use quorate_service::outgoing::Outgoing;
 use quorate_state_machine::chat::push::URL_BYTES_MAX;
 use quorate_state_machine::limits::{BATCH_MESSAGES_MAX, NEW_ROOM_MEMBERS_MAX};
@@ -22,6 +23,18 @@ pub(crate) fn name(what: &str, name: &str) -> Result<(), Problem> {
 /// Checks an optional field.
 pub(crate) fn optional(value: Option<&str>, check: impl FnOnce(&str) -> Result<(), Rejection>) -> Result<(), Problem> {
     value.map_or(Ok(()), |value| check(value).map_err(Problem::refused))
+}
+
+/// Returns a typed address in the form in which mail is sent to it.
+pub(crate) fn recipient(typed: &str) -> Result<String, Problem> {
+    email::normalize(typed).map_err(|why| Problem::bad_request(format!("email: {why}")))
+}
+
+/// Like [`recipient`], for the address of an account, which need not be able to get mail.
+pub(crate) fn address(typed: &str) -> Result<String, Problem> {
+    let address = email::tidy(typed);
+    fields::email(&address).map_err(Problem::refused)?;
+    Ok(address)
 }
 
 pub(crate) fn text(text: &str) -> Result<(), Problem> {

@@ -42,3 +42,6 @@ pub(crate) mod traces;
 pub(crate) mod upgrades;
 #[cfg(test)]
 mod wide_row_tests;
+
+// A user's row holds it, but only the rules of e-mail may fill it.
+pub(crate) use crate::accounts::mail::vouching::UserAddress;

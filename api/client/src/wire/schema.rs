@@ -176,10 +176,11 @@ words! {
 words! {
     /// A user's name or email address. White space around it is ignored.
     SignInName { "type": "string", "minLength": 1, "format": "quorate-name", "examples": ["alice"] }
-    /// An email address to which the nodes can send: plain ASCII, without quotes or a display name.
+    /// An email address to which the nodes can send: plain ASCII before the `@`, without quotes or a display name.
+    /// White space around it is ignored, and an international domain becomes Punycode.
     MailAddress {
-        "type": "string", "maxLength": 254,
-        "pattern": r"^[A-Za-z0-9#$&'*+/=^_~-]+(\.[A-Za-z0-9#$&'*+/=^_~-]+)*@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*$",
+        "type": "string", "maxLength": 254, "format": "quorate-email",
+        "pattern": r"^\s*[A-Za-z0-9#$&'*+/=^_~-]+(\.[A-Za-z0-9#$&'*+/=^_~-]+)*@[^\s@]+\s*$",
         "examples": ["alice@example.org"]
     }
     /// The token in the unsubscribe link of a mail.

@@ -59,6 +59,9 @@ struct Flow {
     challenge: Option<String>,
     nonce: String,
     verifier: String,
+    /// Whether the node has added the scope `email` to those of the settings.
+    #[serde(default)]
+    adds_email: bool,
 }
 
 impl Sealed for Flow {
@@ -133,10 +136,23 @@ pub struct Start<'a> {
 /// Returns the issuer's URL that the browser must open. If the issuer cannot be reached, returns the app's URL with a ticket
 /// that says so.
 pub async fn begin(service: &Service, context: &Context<'_>, start: Start<'_>) -> Result<Url, Error> {
+    begin_with(service, context, start, true).await
+}
+
+async fn begin_with(
+    service: &Service,
+    context: &Context<'_>,
+    start: Start<'_>,
+    may_add_email: bool,
+) -> Result<Url, Error> {
     let settings = service.settings();
     let (issuer, client) = find(&settings.issuers, start.name)?;
     let return_to = check_return_to(service, start.return_to)?;
+    let adds_email = may_add_email
+        && (issuer.options.trust_email).unwrap_or_else(|| service.replica.has_mail())
+        && !client.scopes.iter().any(|scope| scope == "email");
     let flow = Flow {
+        adds_email,
         name: start.name.to_owned(),
         return_to: start.return_to.to_owned(),
         browser: start.browser.to_owned(),
@@ -155,6 +171,7 @@ pub async fn begin(service: &Service, context: &Context<'_>, start: Start<'_>) -
     let state = sealer.seal(&flow, SystemTime::now());
     let challenge = PkceCodeChallenge::from_code_verifier_sha256(&PkceCodeVerifier::new(flow.verifier));
     let scopes = ["openid".to_owned()].into_iter().chain(client.scopes.clone());
+    let scopes = scopes.chain(adds_email.then(|| "email".to_owned()));
     let callback = RedirectUrl::new(start.callback).map_err(|error| Error::internal(error.to_string(), false))?;
     let (url, _) = BasicClient::new(ClientId::new(client.id.clone()))
         .set_auth_uri(AuthUrl::from_url(provider.authorization_endpoint))
@@ -177,7 +194,8 @@ pub struct Callback<'a> {
     pub browser: Option<&'a str>,
 }
 
-/// Returns the app's URL that the browser must open, with a ticket in its fragment.
+/// Returns the app's URL that the browser must open, with a ticket in its fragment. If the issuer has refused the scope
+/// `email`, returns the issuer's URL for another attempt.
 pub async fn finish(service: &Service, context: &Context<'_>, callback: Callback<'_>) -> Result<Url, Error> {
     let settings = service.settings();
     let (issuer, client) = find(&settings.issuers, callback.name)?;
@@ -187,6 +205,19 @@ pub async fn finish(service: &Service, context: &Context<'_>, callback: Callback
     let opened = opened.filter(|opened| opened.value.name == callback.name);
     let opened = opened.ok_or_else(|| Error::bad_request("state: this sign-in did not begin here; begin it again"))?;
     let url = check_return_to(service, &opened.value.return_to)?;
+    // The issuer may not allow this client the scope that the node has added. That must not keep anybody out.
+    let (flow, error) = (&opened.value, callback.query.get("error"));
+    if flow.adds_email && error.is_some_and(|error| error == "invalid_scope") && callback.browser == Some(&flow.browser)
+    {
+        let start = Start {
+            name: callback.name,
+            callback: callback.callback,
+            return_to: &flow.return_to,
+            challenge: flow.challenge.as_deref(),
+            browser: &flow.browser,
+        };
+        return begin_with(service, context, start, false).await;
+    }
     let person = match code_of(&opened, &callback, issuer) {
         Ok(code) => {
             // Each callback makes the node call the issuer, and anybody can send one.
@@ -228,8 +259,21 @@ pub async fn with_ticket(
     service: &Service,
     context: &Context<'_>,
     terms: WriteTerms,
+    ticket: (&str, Option<&str>),
+    device: Option<String>,
+) -> Result<SignedIn, Error> {
+    with_invited_ticket(service, context, terms, ticket, device, None).await
+}
+
+/// Like [`with_ticket`], with the token of the invitation at which the sign-in began.
+#[doc(hidden)]
+pub async fn with_invited_ticket(
+    service: &Service,
+    context: &Context<'_>,
+    terms: WriteTerms,
     (ticket, verifier): (&str, Option<&str>),
     device: Option<String>,
+    invitation: Option<&str>,
 ) -> Result<SignedIn, Error> {
     let mut opened = Sealer::of(service, context)
         .await?
@@ -239,6 +283,7 @@ pub async fn with_ticket(
     let (token, lack) = (token::new(), person.lack.clone());
     let mut command = sign_in::command_for(service, context, person, token::hash(&token))?;
     (command.sign_in.device, command.sign_in.flow) = (device, Some(token::hash(&nonce)));
+    command.invitation.0 = invitation.map(token::hash);
     if let Some(address) = app {
         let version = service.query_as_root(context, GetVersion::default(), Level::Linearizable);
         command.app.0 = (version.await? >= APPS).then_some(App { address, name: None });

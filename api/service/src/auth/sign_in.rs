@@ -8,6 +8,7 @@ use std::time::SystemTime;
 
 use quorate_state_machine::accounts::issuers::login::SignInWithLogin;
 use quorate_state_machine::accounts::issuers::{COMPANY_LOGIN, SignInWithIssuer};
+use quorate_state_machine::accounts::mail::VOUCHERS;
 use quorate_state_machine::accounts::proofs::{Credentials, SignInWithFactor};
 use quorate_state_machine::accounts::sessions::typed_name::FindCredentials;
 use quorate_state_machine::engine::apply::SessionCreated;
@@ -22,6 +23,7 @@ use super::{codes, token};
 use crate::context::Context;
 use crate::dispatch::{Committed, Consistency, WriteTerms};
 use crate::error::Error;
+use crate::names::email;
 use crate::replica::Level;
 use crate::service::Service;
 
@@ -39,12 +41,27 @@ pub struct Typed {
 /// Splits what a user has typed into a client that has no field for the code of a second factor.
 pub async fn split_code(service: &Service, context: &Context<'_>, user: String, typed: String) -> Result<Typed, Error> {
     // If this node has not learnt of a new factor yet, the sign-in is refused.
-    let credentials = service
-        .query_as_root(context, FindCredentials(user.clone()), Level::Present)
-        .await?;
+    let credentials = find_credentials(service, context, &user, Level::Present).await?;
     let (password, code) = codes::split(&typed, credentials.first());
     let (password, code) = (password.to_owned(), code.map(str::to_owned));
     Ok(Typed { user, password, code })
+}
+
+/// Returns the accounts that a typed name or address may mean. Names, and addresses that earlier releases have stored,
+/// keep an international domain as it was typed.
+async fn find_credentials(
+    service: &Service,
+    context: &Context<'_>,
+    typed: &str,
+    level: Level,
+) -> Result<Vec<Credentials>, Error> {
+    let find = |text: &str| service.query_as_root(context, FindCredentials(text.to_owned()), level);
+    let (mut found, address) = (find(typed).await?, email::tidy(typed));
+    if address != typed {
+        found.extend(find(&address).await?);
+        found.dedup_by_key(|one| one.id);
+    }
+    Ok(found)
 }
 
 /// Starts a session.
@@ -97,16 +114,19 @@ pub(super) async fn check_password(
     let from = service.sign_ins.check(context.request.address(), counted);
     let from = from.inspect_err(|error| refused(None, error))?;
 
-    let asked = FindCredentials(user.to_owned());
-    let mut accounts = service.query_as_root(context, asked, Level::Linearizable).await?;
+    let mut accounts = find_credentials(service, context, user, Level::Linearizable).await?;
     // A session confirms only with its own user's password.
     accounts.retain(|found| match context.is_anonymous {
         true => service.sign_ins.allows_guess(from, found.id),
         false => found.user == user,
     });
     accounts.retain(|found| found.password_hash.is_some());
-    // An address can fit two accounts. The time of a refusal must not tell how many it fits.
-    let tries: usize = if user.contains('@') { 2 } else { 1 };
+    // Each spelling of an address can fit two accounts. The time of a refusal must not tell how many it fits.
+    let tries: usize = match user.contains('@') {
+        true if email::tidy(user) != user => 4,
+        true => 2,
+        false => 1,
+    };
     for index in 0..tries {
         let credentials = accounts.get(index);
         let hash = credentials.and_then(|found| found.password_hash.clone());
@@ -184,12 +204,15 @@ pub(super) fn command_for(
 pub(super) async fn fit_to_cluster(
     service: &Service,
     context: &Context<'_>,
-    command: SignInWithLogin,
+    mut command: SignInWithLogin,
 ) -> Result<Command, Error> {
     rooms::warn_of_missing(service, context, &command.rooms).await;
     let version = service
         .query_as_root(context, GetVersion::default(), Level::Present)
         .await?;
+    if version < VOUCHERS {
+        (command.trusted_address.0, command.invitation.0) = (None, None);
+    }
     Ok(
         if version >= COMPANY_LOGIN || command.address.is_some() || !command.rooms.is_empty() {
             command.into()

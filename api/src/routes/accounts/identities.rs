@@ -151,7 +151,7 @@ async fn mark_imported(call: Call) -> Result<Response, Problem> {
     let wire::ImportMark { email, .. } = call.json()?;
     let intent = call.write_intent()?;
     let user = call.name("user")?;
-    fields::email(&email).map_err(Problem::refused)?;
+    let email = checks::address(&email)?;
     call.write_no_content(intent, MarkImported { user, email }).await
 }
 

@@ -45,8 +45,9 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::new(wire::MAIL_INVITE_LINK, "Send an invite link by e-mail")
                 .description(
-                    "Admins get `already_exists` if the address is taken, for example because a user has \
-                     confirmed it. Other callers do not learn whether the address has an account.",
+                    "An admin's invitation opens the account that an admin or an import has made for the address, if \
+                     nobody uses it yet. Admins get `already_exists` if the address has any other account. Other \
+                     callers do not learn whether the address has an account.",
                 )
                 .errors(&CREATION_ERRORS)
                 .errors(&[Code::AlreadyExists]),
@@ -98,7 +99,7 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::new(wire::ACCEPT_INVITE_LINK, "Join the rooms of an invite link")
                 .description(
                     "The caller's role does not change. The request counts as a use of the link only if it adds \
-                     the caller to a room.",
+                     the caller to a room, or if the link was mailed to the caller. It then confirms that address.",
                 )
                 .errors(&[Code::NotFound, Code::Conflict]),
             accept,
@@ -157,7 +158,7 @@ async fn create(call: Call) -> Result<Response, Problem> {
 async fn mail(call: Call) -> Result<Response, Problem> {
     let new: wire::InviteMail = parse(&call)?;
     let command = CreateInviteLink {
-        recipient: Recipient::Address(new.email),
+        recipient: Recipient::Address(checks::recipient(&new.email)?),
         role: role_from(new.role),
         rooms: new.rooms,
         ttl_ms: new.ttl_ms.unwrap_or(DEFAULT_TTL_MS),
@@ -257,6 +258,7 @@ pub(super) fn render(link: InviteLink, now_ms: u64) -> Object {
         .field("role", &render_role(link.role))
         .field("rooms", &link.rooms)
         .field("created_at", &time::format_ms(link.created_at_ms))
+        .optional("mail", link.mail.map(super::mail_server::render_outcome))
         .field("expires_in_ms", &link.expires_ms.saturating_sub(now_ms))
         .field("uses", &link.uses)
         .optional("uses_max", link.uses_max)

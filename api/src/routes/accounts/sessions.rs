@@ -153,7 +153,8 @@ async fn with_ticket(call: &Call, session: wire::TicketSession) -> Result<Respon
     checks::optional(session.device.as_deref(), fields::device)?;
     let (context, terms) = call.admit_sign_in(intent).await?.into_context(call)?;
     let ticket = (&*session.ticket, session.verifier.as_deref());
-    signed_in(oidc::with_ticket(&call.app, &context, terms, ticket, session.device).await?)
+    let (device, invitation) = (session.device, session.invite.as_deref());
+    signed_in(oidc::with_invited_ticket(&call.app, &context, terms, ticket, device, invitation).await?)
 }
 
 /// Checks a password and a name or e-mail address as a user has typed them. Returns the latter without blanks around it.

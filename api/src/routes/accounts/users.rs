@@ -154,7 +154,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent()?;
     checks::name("user", &user)?;
     checks::optional(display_name.as_deref(), fields::display_name)?;
-    checks::optional(email.as_deref(), fields::email)?;
+    let email = email.as_deref().map(checks::address).transpose()?;
     password.as_deref().map(checks::password).transpose()?;
     let existing = GetUser { user: user.clone() };
     let (intent, from) = match credentials::is_sign_up(&call.app, &call.parts.headers) {
@@ -291,7 +291,10 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         display_name.as_ref().and_then(|name| name.as_deref()),
         fields::display_name,
     )?;
-    checks::optional(email.as_ref().and_then(|email| email.as_deref()), fields::email)?;
+    let email = match field(email) {
+        Patch::Set(typed) => Patch::Set(checks::address(&typed)?),
+        other => other,
+    };
     checks::optional(
         avatar.as_ref().and_then(|avatar| avatar.as_deref()),
         fields::avatar_or_file,
@@ -315,7 +318,7 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
     let command = UpdateUser {
         user,
         display_name: field(display_name),
-        email: field(email),
+        email,
         password_hash,
         attributes,
         role: Since(role.map(|role| role_from(role.unwrap_or_default()))),

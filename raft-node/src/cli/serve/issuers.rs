@@ -49,6 +49,7 @@ pub(super) struct IssuerSettings {
     name: Option<String>,
     label: Option<String>,
     link_imported: Option<OneOrMore>,
+    trust_email: Option<bool>,
     drop_domain: Option<bool>,
     #[serde(default)]
     rooms: BTreeMap<String, ClaimTest>,

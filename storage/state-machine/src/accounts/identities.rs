@@ -9,6 +9,7 @@ use crate::accounts::grants::{account, logins};
 use crate::accounts::in_person::{self, Doubt, Way};
 use crate::accounts::issuers::imported;
 use crate::accounts::last_use::{self, Used};
+use crate::accounts::mail::vouching;
 use crate::accounts::sessions::{self, NewSession};
 use crate::accounts::users::{self, NewUser};
 use crate::accounts::{confirmation, former_accounts, suspensions};
@@ -271,6 +272,7 @@ pub(crate) fn restore_for_user<V: View>(context: &mut Context<'_, V>, user: User
                 context.delete(at::UserIdentity { user, name });
                 dismissal::record(context, user, Given::of(&identity), false)?;
                 in_person::mark(context, user, Way::of(&identity), Doubt::None)?;
+                vouching::forget_login(context, user)?;
             }
         }
     }
@@ -348,6 +350,7 @@ pub(super) fn unlink<V: View>(context: &mut Context<'_, V>, user: UserId, identi
     context.delete(at::UserIdentity { user, name });
     context.touch(Touched::User { user });
     imported::close(context, user)?;
+    vouching::forget_login(context, user)?;
     in_person::mark(context, user, Way::of(identity), Doubt::None)?;
     account::note_removed_way(context, user)?;
     dismissal::record(context, user, Given::of(identity), false)

@@ -10,10 +10,12 @@ pub mod login;
 #[doc(hidden)]
 pub mod logout;
 
+use self::login::Clues;
 use crate::accounts::grants::logins;
 use crate::accounts::identities::{self, Identity};
 use crate::accounts::in_person::{self, Doubt, Way};
 use crate::accounts::last_use::{self, Used};
+use crate::accounts::mail::{addresses, vouching};
 use crate::accounts::one_time::{self, check_root};
 use crate::accounts::sessions::apps::App;
 use crate::accounts::sessions::{self, NewSession, SessionTerms};
@@ -103,6 +105,16 @@ impl SignInWithIssuer {
         self.earlier.iter().chain([&self.identity])
     }
 
+    /// Returns whether one of the identities belongs to a user.
+    fn is_known<V: View>(&self, context: &Context<'_, V>) -> Result<bool, Fatal> {
+        for identity in self.identities() {
+            if identities::owner(context, identity)?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     fn find_or_create<V: View>(&self, context: &mut Context<'_, V>) -> Result<ResolvedUser, Stop> {
         let mut owners = Vec::new();
         for identity in self.identities() {
@@ -177,7 +189,7 @@ impl Rules for SignInWithIssuer {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
-        self.run(context, None, &[], None)
+        self.run(context, Clues::default(), &[], None)
     }
 }
 
@@ -186,7 +198,7 @@ impl SignInWithIssuer {
     fn run<V: View>(
         self,
         context: &mut Context<'_, V>,
-        address: Option<&str>,
+        clues: Clues<'_>,
         rooms: &[(String, bool)],
         app: Option<App>,
     ) -> Result<Applied<SessionCreated>, Stop> {
@@ -194,14 +206,17 @@ impl SignInWithIssuer {
         context.check_conditions(None)?;
         context.drop_conditions();
         self.flow.map(|hash| one_time::use_once(context, hash)).transpose()?;
-        if let Some(address) = address {
-            imported::link(context, &self, address)?;
-        }
+        clues.follow(context, &self)?;
         let user = self.find_or_create(context)?;
         suspensions::check(&context.read(), &user, context.now_ms())?;
         logins::vouch(context, user.id)?;
         let doubt = self.doubt(context, user.id)?;
+        if let Some(address) = clues.trusted_address {
+            let identities: Vec<_> = self.identities().collect();
+            vouching::follow_login(context, user.id, &identities, address, doubt)?;
+        }
         follow(context, &user, self.statement, doubt)?;
+        addresses::ask_owner_once(context, user.id)?;
         context.submit(PendingChange::Arrived(user.id))?;
         let mut issuers = vec![self.identity.issuer.as_str()];
         for Identity { issuer, .. } in &self.earlier {

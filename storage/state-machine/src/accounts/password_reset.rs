@@ -4,7 +4,7 @@
 use crate::accounts::grants::dismissal::{self, Given};
 use crate::accounts::grants::{self, Grantor};
 use crate::accounts::in_person::{self, Doubt, Way};
-use crate::accounts::mail::links;
+use crate::accounts::mail::{addresses, links};
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{confirmation, factors, suspensions};
 use crate::engine::apply::SessionCreated;
@@ -131,6 +131,7 @@ impl Rules for SetPassword {
             factors::after_new_password(context, user, false)?;
         }
         sessions::end_all(context, user, KeepSession::None)?;
+        addresses::ask_owner(context, user)?;
         context.submit(PendingChange::Arrived(user))?;
         Ok(Applied::new(Deleted))
     }

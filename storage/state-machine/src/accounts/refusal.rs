@@ -1,5 +1,6 @@
 //! The refusals of second factors, confirmations, keys and invite links.
 
+use crate::accounts::identities::Identity;
 use crate::accounts::mail::refusal::MailRefusal;
 use crate::engine::prelude::*;
 use crate::engine::rejection::Cause;
@@ -62,6 +63,8 @@ pub enum AccountRefusal {
     KeyRests,
     #[doc(hidden)]
     NoSuchAccess,
+    #[doc(hidden)]
+    LoginHasAccount(Identity),
 }
 
 impl AccountRefusal {
@@ -78,7 +81,7 @@ impl AccountRefusal {
             Self::NoInviteLink => Code::NotFound,
             Self::NoSuchAccess => Code::NotFound,
             Self::InviteToDirectRoom | Self::TooManyInviteLinks => Code::Conflict,
-            Self::InviteeHasAccount => Code::AlreadyExists,
+            Self::InviteeHasAccount | Self::LoginHasAccount(_) => Code::AlreadyExists,
             Self::ConfirmationNeeded { .. }
             | Self::PasswordIsNoFactor
             | Self::AdminNeedsFactor
@@ -150,6 +153,13 @@ impl AccountRefusal {
             Self::InviteToDirectRoom => "new people cannot join a direct room",
             Self::TooManyInviteLinks => "there are too many open invite links: revoke one first",
             Self::InviteeHasAccount => "this address belongs to an account already",
+            Self::LoginHasAccount(Identity { issuer, subject }) => {
+                return format!(
+                    "your e-mail address belongs to an account that does not use this login: sign in to it in another \
+                     way, or ask an admin for an invitation by mail, or to link the identity {subject:?} of {issuer:?} \
+                     with `quorate user identities`"
+                );
+            }
             Self::Mail(refusal) => refusal.text(),
             Self::App(refusal) => refusal.text(),
             Self::NoSuchAccess => "the list has no such entry, or the entry cannot be ended",

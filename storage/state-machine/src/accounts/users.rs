@@ -12,6 +12,7 @@ use crate::accounts::grants::dismissal::{self, Given};
 use crate::accounts::in_person::{self, Doubt, Way};
 use crate::accounts::issuers::imported;
 use crate::accounts::mail::addresses;
+use crate::accounts::mail::vouching::{self, UserAddress, Voucher};
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::{self, KeepSession};
 use crate::accounts::{confirmation, factors, former_accounts, password_reset};
@@ -459,10 +460,10 @@ pub(super) fn create<V: View>(
         return Err(Refusal::UserExists { user: name }.into());
     }
 
-    let row = UserRow {
+    let mut row = UserRow {
         display_name: display_name.unwrap_or_else(|| name.clone()),
         name,
-        email,
+        email: UserAddress::default(),
         password_hash,
         attributes,
         created_at_ms: context.wall_ms,
@@ -479,6 +480,8 @@ pub(super) fn create<V: View>(
     if row.password_hash.is_some() {
         enforce::check_password(&context.read(), &row)?;
     }
+    let voucher = if is_sign_up { Voucher::Nobody } else { Voucher::Admin };
+    vouching::set(context, context.system.next_user, &mut row, email, voucher)?;
     let id = add(context, &row)?;
     dismissal::record(context, id, Given::Password, row.password_hash.is_some())?;
     former_accounts::inherit(context, id, &row.name)?;
@@ -488,6 +491,7 @@ pub(super) fn create<V: View>(
     if row.password_hash.is_some() {
         let doubt = in_person::of_admin(context)?;
         in_person::mark(context, id, Way::PASSWORD, doubt)?;
+        addresses::ask_owner(context, id)?;
         context.submit(PendingChange::Arrived(id))?;
     }
     Ok(Applied::new(row.entity(id)))
@@ -498,7 +502,6 @@ fn add<V: View>(context: &mut Context<'_, V>, row: &UserRow) -> Result<UserId, F
     context.system.next_user = UserId(id.0 + 1);
     put_name(context, id, row);
     look_alikes::add(context, id, &row.name);
-    addresses::add(context, id, row)?;
     context.put(at::User { user: id }, row);
     context.touch(Touched::User { user: id });
     invites::note_newcomer(context, id)?;
@@ -536,7 +539,7 @@ pub(crate) fn create_external<V: View>(
     let row = UserRow {
         display_name: display_name.unwrap_or_else(|| name.clone()),
         name,
-        email: None,
+        email: UserAddress::default(),
         password_hash: None,
         attributes: None,
         created_at_ms: context.wall_ms,
@@ -611,7 +614,9 @@ pub(super) fn update_keeping<V: View>(
         Patch::Remove => row.display_name.clone_from(&row.name),
         Patch::Set(value) => row.display_name = value,
     }
-    patch(&mut row.email, email);
+    let mut address = before.email.clone().into_text();
+    patch(&mut address, email);
+    vouching::set(context, id, &mut row, address, Voucher::of_caller(&context.caller))?;
     // Users sign in with their name or their address.
     if (row.name != before.name || row.email != before.email)
         && confirmation::is_oauth_app(&context.read(), &context.caller)?
@@ -677,7 +682,6 @@ pub(super) fn update_keeping<V: View>(
         context.put(at::User { user: id }, &row);
         context.touch(Touched::User { user: id });
     }
-    addresses::follow(context, id, &before, &row)?;
     if had_uri || (&row.name, &row.display_name, &row.avatar) != (&before.name, &before.display_name, &before.avatar) {
         context.announce(Change::ProfileChanged(id))?;
     }
@@ -699,6 +703,7 @@ pub(super) fn update_keeping<V: View>(
     // This comes after the new password, which ends earlier links.
     addresses::offer_confirmation(context, id, &before, &row)?;
     if sets_password {
+        addresses::ask_owner(context, id)?;
         context.submit(PendingChange::Arrived(id))?;
     }
     Ok(Applied::new(row.entity(id)))

@@ -144,7 +144,7 @@ impl EraseUser {
                 users::check_not_last_admin(context, &account)?;
                 files::change_avatar(context, account.avatar.0.take().as_deref(), None)?;
                 release_address(context, user, &account)?;
-                (account.email, account.attributes, account.password_hash) = (None, None, None);
+                (account.email, account.attributes, account.password_hash) = Default::default();
                 ERASED_NAME.clone_into(&mut account.display_name);
                 lock_out(context, user, account)?;
                 let rooms_max = steps::rooms_per_step(context.version);

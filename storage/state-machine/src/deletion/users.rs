@@ -247,8 +247,8 @@ pub(crate) fn remove_account<V: View>(context: &mut Context<'_, V>, user: UserId
 
 /// Deletes the rows that only the user's address leads to. Call it while `row` still has the address.
 pub(super) fn release_address<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) -> Result<(), Fatal> {
-    invite_links::delete_for(context, row)?;
-    addresses::remove(context, user, row)
+    invite_links::delete_for(context, user, row)?;
+    addresses::remove(context, user, &row.email)
 }
 
 pub(crate) fn delete_private_rows<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {

@@ -17,6 +17,7 @@ use crate::engine::streaming::Streaming;
 use crate::entity::{Join, Member, Message, Posting, Retention, Role, Room, RoomKind, User, UserRole};
 use crate::ids::{Epoch, Position, Revision, RoomId, Seq, UserId};
 use crate::limits::DEDUP_PERIOD_MS;
+use crate::lists::UserAddress;
 use crate::lists::events::EventBody;
 use crate::lists::responses::StoredResult;
 use crate::lists::touched::Touched;
@@ -89,7 +90,7 @@ impl Default for SystemRow {
 pub(crate) struct UserRow {
     pub(crate) name: String,
     pub(crate) display_name: String,
-    pub(crate) email: Option<String>,
+    pub(crate) email: UserAddress,
     pub(crate) password_hash: Option<String>,
     pub(crate) attributes: Option<String>,
     pub(crate) created_at_ms: u64,
@@ -118,7 +119,7 @@ impl UserRow {
             user: self.name,
             id,
             display_name: self.display_name,
-            email: self.email,
+            email: self.email.into_text(),
             attributes: self.attributes,
             created_at_ms: self.created_at_ms,
             rev: self.rev,

@@ -7,10 +7,11 @@ use crate::access::history::MatrixMemberRow;
 use crate::access::room_state::TimelineRow;
 use crate::accounts::blocks::BlockChange;
 use crate::accounts::identities::Identity;
+use crate::accounts::issuers::SignInWithIssuer;
 use crate::accounts::sessions::row::SessionRow;
 use crate::bus::consumers::bots;
 use crate::bus::{eviction, hooks};
-use crate::chat::invite_links::arrival;
+use crate::chat::invite_links::{arrival, redeem};
 use crate::chat::rooms::{closing, issued};
 use crate::chat::{files, invitations, members, push};
 use crate::deletion::steps;
@@ -131,6 +132,8 @@ pub(crate) enum PendingChange<'a> {
     },
     /// A room is about to be created with this name.
     NewRoomName(&'a str),
+    /// An unknown identity signs in, and has shown the token of an invitation.
+    InvitedSignIn(TokenHash, &'a SignInWithIssuer),
     /// The user has got a password, or signs in through an issuer.
     Arrived(UserId),
     /// The user is no longer an admin.
@@ -176,6 +179,7 @@ impl<V: View> Context<'_, V> {
             PendingChange::RoomsWithdrawn(user, identities) => issued::withdraw(self, user, identities),
             PendingChange::Renamed { user, from, to } => members::renames::begin(self, user, from, to),
             PendingChange::NewRoomName(name) => matrix::create::check_native_name(self, name),
+            PendingChange::InvitedSignIn(token, sign_in) => redeem::open_for_login(self, token, sign_in),
             PendingChange::Arrived(user) => Ok(arrival::join_default_rooms(self, user)?),
             PendingChange::Demoted(user) => steps::after_demotion(self, user),
             PendingChange::Suspended(user) => eviction::begin(self, user),

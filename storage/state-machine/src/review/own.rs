@@ -194,7 +194,9 @@ impl<V: View + ?Sized> Holder<'_, V> {
     pub(super) fn digest(&self) -> Result<Vec<Access>, Fatal> {
         let (read, user) = (self.read, self.user);
         let mailbox = read.row(at::Mailbox { user })?.unwrap_or_default();
-        let address = read.row(at::User { user })?.and_then(|account| account.email);
+        let address = read
+            .row(at::User { user })?
+            .and_then(|account| account.email.into_text());
         if address.is_none() || !mailbox.is_confirmed || mailbox.is_unsubscribed {
             return Ok(Vec::new());
         }

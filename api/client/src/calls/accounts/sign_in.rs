@@ -67,6 +67,11 @@ pub struct TicketSession {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Device")]
     pub device: Option<String>,
+    /// The token of the invitation at which the sign-in began. If an admin has mailed it to somebody whose account
+    /// waits for them, the person gets that account.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub invite: Option<String>,
 }
 
 secret_debug!(CodeSession, TicketSession);
@@ -99,6 +104,8 @@ struct AnySession {
     #[serde(deserialize_with = "present")]
     verifier: Option<String>,
     #[serde(deserialize_with = "present")]
+    invite: Option<String>,
+    #[serde(deserialize_with = "present")]
     device: Option<String>,
 }
 
@@ -106,16 +113,18 @@ impl TryFrom<AnySession> for Credentials {
     type Error = &'static str;
 
     fn try_from(any: AnySession) -> Result<Self, Self::Error> {
-        let (device, verifier) = (any.device, any.verifier);
+        let (device, verifier, invite) = (any.device, any.verifier, any.invite);
         let is_typed = any.user.is_some() || any.password.is_some() || any.code.is_some();
         match (any.jwt, any.ticket) {
             (None, Some(ticket)) if !is_typed => Ok(Self::Ticket(TicketSession {
                 ticket,
                 verifier,
                 device,
+                invite,
             })),
             (_, Some(_)) => Err("`ticket` cannot be combined with `user`, `password`, `code` or `jwt`"),
             _ if verifier.is_some() => Err("`verifier` needs `ticket`"),
+            _ if invite.is_some() => Err("`invite` needs `ticket`"),
             (Some(jwt), _) if !is_typed => Ok(Self::Jwt(JwtSession { jwt, device })),
             (Some(_), _) => Err("`jwt` cannot be combined with `user` or `password`, or with `code`"),
             (None, None) => match (any.user, any.password, any.code) {

@@ -44,6 +44,8 @@ pub struct VerifiedToken {
     sid: Option<String>,
     /// The address that may link to an imported account.
     address: Option<String>,
+    /// The address that counts as confirmed.
+    trusted_address: Option<String>,
     /// Why the person gets no new account: it might be their second one, or have too many rights.
     pub(crate) lack: Option<String>,
     rooms: Option<Rooms>,
@@ -135,6 +137,7 @@ impl KnownIssuer {
             ttl_ms: ttl_ms.clamp(SESSION_TTL_MS_MIN, SESSION_TTL_MS_MAX),
             sid: subject_of(claims, "sid").ok(),
             address: address::linkable(claims, &options.link_imported),
+            trusted_address: address::trusted(claims, options),
             lack: lack.map(str::to_owned),
             rooms: (!options.rooms.is_empty()).then(|| self.read_rooms(claims, is_complete)),
         })
@@ -246,6 +249,8 @@ impl KnownIssuer {
                 None => Vec::new(),
             },
             app: Since::default(),
+            trusted_address: Since(person.trusted_address),
+            invitation: Since::default(),
         }
     }
 }

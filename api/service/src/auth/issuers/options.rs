@@ -27,12 +27,21 @@ pub struct IssuerOptions {
     /// The domains whose verified addresses link to imported accounts.
     #[doc(hidden)]
     pub link_imported: Vec<String>,
+    /// Whether an address that the issuer has verified counts as confirmed. `None` means that it does with a `client`.
+    #[doc(hidden)]
+    pub trust_email: Option<bool>,
     /// Whether a new user's name ends before its `@`.
     #[doc(hidden)]
     pub drop_domain: bool,
     /// Rooms, each with the condition for being a member.
     #[doc(hidden)]
     pub rooms: Vec<(String, Condition)>,
+}
+
+impl IssuerOptions {
+    pub(crate) fn trusts_email(&self) -> bool {
+        self.trust_email.unwrap_or(self.client.is_some())
+    }
 }
 
 impl Default for IssuerOptions {
@@ -49,6 +58,7 @@ impl Default for IssuerOptions {
             push_ttl_ms: 0,
             client: None,
             link_imported: Vec::new(),
+            trust_email: None,
             drop_domain: false,
             rooms: Vec::new(),
         }

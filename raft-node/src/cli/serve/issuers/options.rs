@@ -60,6 +60,7 @@ pub(super) fn parse(settings: &IssuerSettings) -> Result<IssuerOptions, String> 
     options.passwords = settings.passwords.unwrap_or(options.passwords);
     options.push_ttl_ms = settings.push_ttl.as_ref().map_or(Ok(0), |text| ttl("push_ttl", text))?;
     options.client = client(settings)?;
+    options.trust_email = settings.trust_email;
     options.drop_domain = settings.drop_domain.unwrap_or_default();
     let domains = settings.link_imported.as_ref();
     options.link_imported = domains.map(OneOrMore::to_vec).unwrap_or_default();

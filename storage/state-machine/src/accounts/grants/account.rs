@@ -67,6 +67,14 @@ pub(crate) fn has_way<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, acco
     Ok(has_own_way(read, user, account)? || has_identity(read, user)?)
 }
 
+pub(crate) fn has_only_logins<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    account: &UserRow,
+) -> Result<bool, Fatal> {
+    Ok(!has_own_way(read, user, account)? && has_identity(read, user)?)
+}
+
 /// Returns whether the user can sign in without a login.
 pub(super) fn has_own_way<V: View + ?Sized>(
     read: &Reader<'_, V>,

@@ -6,8 +6,8 @@ use blake2::{Blake2b256, Digest};
 
 use super::{COMPANY_LOGIN, SignInWithIssuer};
 use crate::accounts::grants::{self, Grantor};
-use crate::accounts::identities::{self, LinkIdentity};
-use crate::accounts::mail::addresses;
+use crate::accounts::identities::LinkIdentity;
+use crate::accounts::mail::vouching::{self, Voucher};
 use crate::accounts::{factors, former_accounts, password_reset, sessions};
 use crate::engine::prelude::*;
 use crate::entity::UserRole;
@@ -79,17 +79,35 @@ pub(super) fn link<V: View>(
     address: &str,
 ) -> Result<(), Stop> {
     let read = context.read();
+    if sign_in.is_known(context)? || has_former_account(&read, sign_in)? {
+        return Ok(());
+    }
+    match waiting_for(&read, address)? {
+        Some(user) => open(context, sign_in, user, address, Voucher::Login),
+        None => Ok(()),
+    }
+}
+
+/// Returns whether an identity of the sign-in had an account with bans. Only a new account inherits those.
+pub(crate) fn has_former_account<V: View>(read: &Reader<'_, V>, sign_in: &SignInWithIssuer) -> Result<bool, Fatal> {
     for identity in sign_in.identities() {
-        // Only a new account inherits the bans of the identity's deleted accounts.
-        if identities::owner(context, identity)?.is_some()
-            || !former_accounts::find(&read, &identity.name())?.is_empty()
-        {
-            return Ok(());
+        if !former_accounts::find(read, &identity.name())?.is_empty() {
+            return Ok(true);
         }
     }
-    let Some((user, since)) = waiting_for(&read, address)? else {
-        return Ok(());
-    };
+    Ok(false)
+}
+
+/// Gives the identity of a sign-in to an account that waits for its person, and confirms the address.
+pub(crate) fn open<V: View>(
+    context: &mut Context<'_, V>,
+    sign_in: &SignInWithIssuer,
+    user: UserId,
+    address: &str,
+    voucher: Voucher,
+) -> Result<(), Stop> {
+    let read = context.read();
+    let since = read.row(at::Imported { user })?.map_or(context.rev, |mark| mark.since);
     let link = LinkIdentity {
         user: read.user(user)?.name,
         identity: sign_in.identity.clone(),
@@ -102,15 +120,12 @@ pub(super) fn link<V: View>(
         }
     }
     password_reset::delete_token(context, user)?;
-    addresses::confirm(context, user, address)?;
+    vouching::store(context, user, address, voucher)?;
     context.run_audited(link.into())
 }
 
-/// Returns the only account with this mark and the mark's revision, unless that account must not be linked.
-pub(crate) fn waiting_for<V: View + ?Sized>(
-    read: &Reader<'_, V>,
-    address: &str,
-) -> Result<Option<(UserId, Revision)>, Fatal> {
+/// Returns the only account with this mark, unless that account must not be linked.
+pub(crate) fn waiting_for<V: View + ?Sized>(read: &Reader<'_, V>, address: &str) -> Result<Option<UserId>, Fatal> {
     let hash = hash_of(address);
     let [from, to] = [UserId(0), UserId(u64::MAX)].map(|user| at::ImportedAddress { hash, user });
     let marked = read.rows(from..to, false, 2)?;
@@ -122,7 +137,14 @@ pub(crate) fn waiting_for<V: View + ?Sized>(
     let is_plain = account.role.0 == UserRole::User && !account.is_bot.0 && account.may_act();
     let has_address = account.email.as_deref().map(hash_of) == Some(hash);
     let waits = is_plain && has_address && !mark.is_closed && !is_withdrawn && !can_sign_in(read, user, &account)?;
-    Ok(waits.then_some((user, mark.since)))
+    Ok(waits.then_some(user))
+}
+
+/// Returns whether an import has made the account for this address.
+pub(crate) fn has_mark<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, address: &str) -> Result<bool, Fatal> {
+    Ok(read
+        .row(at::Imported { user })?
+        .is_some_and(|mark| mark.hash == hash_of(address)))
 }
 
 pub(crate) fn can_sign_in<V: View + ?Sized>(

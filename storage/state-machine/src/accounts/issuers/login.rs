@@ -1,9 +1,12 @@
 //! A sign-in through an issuer that may also link an imported account, give rooms, and be ended by the issuer.
 
-use super::{COMPANY_LOGIN, SignInWithIssuer, logout};
+use super::{COMPANY_LOGIN, SignInWithIssuer, imported, logout};
+use crate::accounts::mail::{VOUCHERS, addresses, vouching};
+use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::apps::App;
 use crate::engine::apply::SessionCreated;
 use crate::engine::prelude::*;
+use crate::lists::changes::PendingChange;
 use crate::{fields, names};
 
 /// The maximum number of rooms whose members an issuer decides.
@@ -21,6 +24,41 @@ pub struct SignInWithLogin {
     pub logins: Vec<TokenHash>,
     /// The Matrix client that got the ticket of this sign-in.
     pub app: Since<7, Option<App>>,
+    /// The person's address, if the issuer has verified it and is trusted with that.
+    pub trusted_address: Since<7, Option<String>>,
+    /// The token of the invitation at which the sign-in began.
+    pub invitation: Since<7, Option<TokenHash>>,
+}
+
+/// What a sign-in says about the account that an unknown identity belongs to.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Clues<'a> {
+    linkable_address: Option<&'a str>,
+    pub(super) trusted_address: Option<&'a str>,
+    invitation: Option<TokenHash>,
+}
+
+impl Clues<'_> {
+    /// Gives an unknown identity to the account that waits for it. Refuses to make a person's second account.
+    pub(super) fn follow<V: View>(self, context: &mut Context<'_, V>, sign_in: &SignInWithIssuer) -> Result<(), Stop> {
+        if let Some(address) = self.linkable_address {
+            imported::link(context, sign_in, address)?;
+        }
+        if let Some(token) = self.invitation
+            && !sign_in.is_known(context)?
+        {
+            context.submit(PendingChange::InvitedSignIn(token, sign_in))?;
+        }
+        if let Some(address) = self.trusted_address
+            && sign_in.statement.creates_user
+            && !sign_in.prolongs
+            && !sign_in.is_known(context)?
+            && !vouching::holders(&context.read(), address)?.is_empty()
+        {
+            return Err(AccountRefusal::LoginHasAccount(sign_in.identity.clone()).into());
+        }
+        Ok(())
+    }
 }
 
 impl Rules for SignInWithLogin {
@@ -40,6 +78,7 @@ impl Rules for SignInWithLogin {
         }
         self.rooms.iter().try_for_each(|(room, _)| names::check("room", room))?;
         fields::optional(&self.address, fields::email)?;
+        fields::optional(&self.trusted_address.0, addresses::check)?;
         logout::check(&self.logins)?;
         self.app.0.as_ref().map_or(Ok(()), App::check)?;
         self.sign_in.check()
@@ -47,9 +86,16 @@ impl Rules for SignInWithLogin {
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
         let token = self.sign_in.token;
-        let session = self
-            .sign_in
-            .run(context, self.address.as_deref(), &self.rooms, self.app.0)?;
+        let clues = Clues {
+            linkable_address: self.address.as_deref(),
+            trusted_address: self
+                .trusted_address
+                .0
+                .as_deref()
+                .filter(|_| context.version >= VOUCHERS),
+            invitation: self.invitation.0.filter(|_| context.version >= VOUCHERS),
+        };
+        let session = self.sign_in.run(context, clues, &self.rooms, self.app.0)?;
         logout::set(context, token, self.logins)?;
         Ok(session)
     }

@@ -3,16 +3,18 @@
 use blake2::{Blake2b256, Digest};
 
 use super::outbox::{self, Purpose};
+use super::outcomes::{self, Outcome};
 use super::refusal::MailRefusal;
-use super::{DAY_MS, MAIL, MailboxRow, links, mailbox};
+use super::vouching::{self, UserAddress, Voucher};
+use super::{DAY_MS, MAIL, MailboxRow, VOUCHERS, links, mailbox};
 use crate::accounts::confirmation;
 use crate::accounts::in_person::{self, Way};
 use crate::accounts::issuers::imported;
 use crate::accounts::refusal::AccountRefusal;
 use crate::engine::prelude::*;
-use crate::fields;
 use crate::lists::refusals::restrictions::Restriction;
 use crate::policy::invites;
+use crate::{fields, names};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct MailAddressRow(UserId);
@@ -77,8 +79,12 @@ pub(crate) fn add<V: View>(context: &mut Context<'_, V>, user: UserId, row: &Use
         return Ok(());
     }
     if own.is_confirmed && confirmed_by(&context.read(), hash)?.is_some_and(|other| other != user) {
-        own.is_confirmed = false;
+        (own.is_confirmed, own.confirmer) = (false, Since(None));
+        own.is_only_claimed = context.version >= VOUCHERS;
         context.put_invisible(at::Mailbox { user }, &own);
+        if own.is_only_claimed {
+            return Ok(());
+        }
     }
     let key = if own.is_confirmed {
         confirmed(hash)
@@ -90,51 +96,14 @@ pub(crate) fn add<V: View>(context: &mut Context<'_, V>, user: UserId, row: &Use
 }
 
 /// Takes a user out of the index, and ends the links to their account.
-pub(crate) fn remove<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) -> Result<(), Fatal> {
-    if let Some(hash) = row.email.as_deref().filter(|_| context.version >= MAIL).map(hash) {
+pub(crate) fn remove<V: View>(context: &mut Context<'_, V>, user: UserId, address: &UserAddress) -> Result<(), Fatal> {
+    if let Some(hash) = address.as_deref().filter(|_| context.version >= MAIL).map(hash) {
         context.delete_invisible(at::MailAddress { hash, user });
         if confirmed_by(&context.read(), hash)? == Some(user) {
             context.delete_invisible(confirmed(hash));
         }
     }
     links::withdraw(context, user)
-}
-
-/// Follows an update of a user. A new address is not confirmed, and a confirmed old one is told.
-pub(crate) fn follow<V: View>(
-    context: &mut Context<'_, V>,
-    user: UserId,
-    before: &UserRow,
-    row: &UserRow,
-) -> Result<(), Fatal> {
-    if context.version < MAIL || before.email.as_deref().map(hash) == row.email.as_deref().map(hash) {
-        return Ok(());
-    }
-    remove(context, user, before)?;
-    let mut own = mailbox(&context.read(), user)?;
-    if let Some(old) = before.email.as_deref().filter(|_| own.is_confirmed) {
-        own.is_confirmed = false;
-        context.put_invisible(at::Mailbox { user }, &own);
-        // No daily limit applies, because an intruder could use it up first.
-        queue_notice(context, user, old)?;
-    }
-    let is_only_claimed = row.email.is_some() && user == context.caller.id && !context.caller.is_admin();
-    set_only_claimed(context, user, is_only_claimed)?;
-    add(context, user, row)
-}
-
-/// Stores whether [`add`] must leave the address out, so that an undelete and a running migration know it too.
-pub(super) fn set_only_claimed<V: View>(
-    context: &mut Context<'_, V>,
-    user: UserId,
-    is_only_claimed: bool,
-) -> Result<(), Fatal> {
-    let mut own = mailbox(&context.read(), user)?;
-    if own.is_only_claimed != is_only_claimed {
-        own.is_only_claimed = is_only_claimed;
-        context.put_invisible(at::Mailbox { user }, &own);
-    }
-    Ok(())
 }
 
 /// Mails a link to the address that an update has set. If [`ChangeAddress`] would be refused, only the mail is left out.
@@ -159,8 +128,56 @@ pub(crate) fn offer_confirmation<V: View>(
     Ok(())
 }
 
+/// Mails a link to an address that an admin or an import has given, unless one is on its way. Call it when the user
+/// can sign in to follow the link. A refusal only leaves the mail out.
+pub(crate) fn ask_owner<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    let (read, who) = (context.read(), &context.caller);
+    if context.version >= VOUCHERS
+        && let Some(row) = read.row(at::User { user })?
+        && let Some(address) = row.email.as_deref()
+        && matches!(
+            vouching::voucher(&read, user, &row)?,
+            Some(Voucher::Admin | Voucher::Import)
+        )
+        && check(address).is_ok()
+        && row.may_act()
+        && !row.is_bot.0
+        && imported::can_sign_in(&read, user, &row)?
+        && pending(&read, user, context.now_ms())?.is_none()
+        && (user != who.id || split_fatal(check_may_confirm(&read, who, user, &row))?.is_ok())
+        && let Ok(own) = split_fatal(queue_confirmation(context, user, address))?
+    {
+        context.put_invisible(at::Mailbox { user }, &own);
+    }
+    Ok(())
+}
+
+/// Like [`ask_owner`], for a sign-in at a login, which may happen every few minutes.
+pub(crate) fn ask_owner_once<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    match context.version >= VOUCHERS && mailbox(&context.read(), user)?.confirmation.is_none() {
+        true => ask_owner(context, user),
+        false => Ok(()),
+    }
+}
+
+/// Like [`ask_owner`], for the first admin and the caller. They gave their addresses before there was a server.
+pub(super) fn ask_admins<V: View>(context: &mut Context<'_, V>) -> Result<(), Fatal> {
+    if let Some((key, _)) = context.read().first(&KeyGroup::all::<at::Admin>())? {
+        ask_owner(context, at::Admin::decode(&key)?.user)?;
+    }
+    ask_owner(context, context.caller.id)
+}
+
+/// Returns the address to which a link was mailed that still works.
+fn pending<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, now_ms: u64) -> Result<Option<String>, Fatal> {
+    let Some(mail) = mailbox(read, user)?.confirmation else {
+        return Ok(None);
+    };
+    Ok(outbox::valid(read, at::Mail { user, mail }, now_ms)?.map(|mail| mail.address))
+}
+
 /// A confirmed address can reset a password, so it is a way to sign in. Users of an issuer need it for digests.
-fn check_may_confirm<V: View + ?Sized>(
+pub(super) fn check_may_confirm<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
     user: UserId,
@@ -181,31 +198,8 @@ fn queue_confirmation<V: View>(context: &mut Context<'_, V>, user: UserId, addre
 }
 
 /// Tells an old address of the change. The change does not depend on that.
-fn queue_notice<V: View>(context: &mut Context<'_, V>, user: UserId, old: &str) -> Result<(), Fatal> {
+pub(super) fn queue_notice<V: View>(context: &mut Context<'_, V>, user: UserId, old: &str) -> Result<(), Fatal> {
     split_fatal(outbox::queue(context, user, old, Purpose::AddressChanged, 7 * DAY_MS)).map(drop)
-}
-
-/// Gives the user an address that they have proven. It stays unconfirmed if another user has confirmed it.
-pub(crate) fn confirm<V: View>(context: &mut Context<'_, V>, user: UserId, address: &str) -> Result<(), Fatal> {
-    if context.version < MAIL {
-        return Ok(());
-    }
-    let before = context.read().user(user)?;
-    let row = UserRow {
-        email: Some(address.to_owned()),
-        rev: context.rev,
-        ..before.clone()
-    };
-    context.put(at::User { user }, &row);
-    context.touch(Touched::User { user });
-    follow(context, user, &before, &row)?;
-    remove(context, user, &row)?;
-    let mut own = mailbox(&context.read(), user)?;
-    if !own.is_confirmed {
-        (own.is_confirmed, own.is_only_claimed, own.digested) = (true, false, context.rev);
-        context.put(at::Mailbox { user }, &own);
-    }
-    add(context, user, &row)
 }
 
 /// Sends a link to an address. The caller keeps the present address until [`ConfirmAddress`].
@@ -270,6 +264,7 @@ impl Rules for ConfirmAddress {
         let old = read
             .user(user)?
             .email
+            .into_text()
             .filter(|old| check(old).is_ok() && hash(old) != hash(&mail.address));
         if let Some(old) = old
             && !mailbox(&read, user)?.is_confirmed
@@ -277,7 +272,7 @@ impl Rules for ConfirmAddress {
         {
             queue_notice(context, user, &old)?;
         }
-        confirm(context, user, &mail.address)?;
+        vouching::store(context, user, &mail.address, Voucher::Owner)?;
         let doubt = in_person::of_caller(context)?;
         in_person::mark(context, user, Way::Address, doubt)?;
         Ok(Applied::new(Changed))
@@ -291,9 +286,14 @@ pub struct GetAddress;
 pub struct OwnAddress {
     pub address: Option<String>,
     pub is_confirmed: bool,
+    pub voucher: Option<Voucher>,
     /// The address that waits to be confirmed.
     pub pending: Option<String>,
     pub wants_digests: bool,
+    /// What has become of the mail to the pending address, or of an expired one.
+    pub confirmation: Option<Outcome>,
+    /// The server's reason, if it says that the address does not exist.
+    pub undeliverable: Option<String>,
 }
 
 impl TypedQuery for GetAddress {
@@ -312,16 +312,53 @@ impl TypedQuery for GetAddress {
     }
 
     fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<OwnAddress, Stop> {
-        let (user, own) = (who.id, mailbox(read, who.id)?);
-        let pending = match own.confirmation {
-            Some(mail) => outbox::valid(read, at::Mail { user, mail }, system.elapsed_ms)?,
-            None => None,
-        };
-        Ok(OwnAddress {
-            address: read.row(at::User { user })?.and_then(|row| row.email),
-            is_confirmed: own.is_confirmed,
-            pending: pending.map(|mail| mail.address),
-            wants_digests: !own.is_unsubscribed,
-        })
+        Ok(own_address(read, who, who.id, system.elapsed_ms)?)
     }
+}
+
+/// Like [`GetAddress`], for the named user and for admins.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetAddressOf(pub String);
+
+impl TypedQuery for GetAddressOf {
+    type Answer = OwnAddress;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("user", &self.0)
+    }
+
+    fn answer(&mut self, QueryContext { read, who, system }: &QueryContext<'_>) -> Result<OwnAddress, Stop> {
+        let ResolvedUser { id, name, .. } = read.require_user(who, &self.0)?;
+        if !who.is_admin() && who.id != id {
+            return Err(Refusal::OnlySelfOrAdmin { user: name }.into());
+        }
+        Ok(own_address(read, who, id, system.elapsed_ms)?)
+    }
+}
+
+fn own_address<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    who: &AuthenticatedCaller,
+    user: UserId,
+    now_ms: u64,
+) -> Result<OwnAddress, Fatal> {
+    let (row, own) = (read.row(at::User { user })?, mailbox(read, user)?);
+    let pending = pending(read, user, now_ms)?;
+    let outcome = own.confirmation.map(|mail| outcomes::of(read, who, user, mail));
+    let is_shown = |outcome: &Outcome| pending.is_some() || outcome.state == outcomes::State::Expired;
+    Ok(OwnAddress {
+        confirmation: outcome.transpose()?.flatten().filter(is_shown),
+        undeliverable: outcomes::dead_address(read, user)?,
+        voucher: row
+            .as_ref()
+            .map_or(Ok(None), |row| vouching::voucher(read, user, row))?,
+        address: row.and_then(|row| row.email.into_text()),
+        is_confirmed: own.is_confirmed,
+        pending,
+        wants_digests: !own.is_unsubscribed,
+    })
 }

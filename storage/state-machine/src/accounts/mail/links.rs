@@ -65,7 +65,7 @@ fn queue_reset<V: View>(context: &mut Context<'_, V>, hash: TokenHash) -> Result
     let account = context.read().user(user)?;
     // Admins lock a user out by removing the password, so a reset must not bring one back.
     let may_reset = account.password_hash.is_some() && may_have_password(&context.read(), user)?;
-    if let Some(address) = account.email.filter(|_| may_reset) {
+    if let Some(address) = account.email.into_text().filter(|_| may_reset) {
         outbox::charge(context, &format!("reset {}", user.0), &address)?;
         outbox::queue(context, user, &address, Purpose::Reset, DAY_MS)?;
     }
@@ -97,7 +97,7 @@ pub(crate) fn is_reset<V: View + ?Sized>(
 /// Ends the mailed links that set the user's password or address.
 pub(crate) fn withdraw<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     if let Some(mut own) = context.read().row(at::Mailbox { user })? {
-        own.generation += 1;
+        (own.generation, own.awaits_owner) = (own.generation + 1, Since(false));
         context.put_invisible(at::Mailbox { user }, &own);
     }
     Ok(())

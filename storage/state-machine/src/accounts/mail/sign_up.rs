@@ -1,6 +1,6 @@
 //! An open sign-up, in which anybody can type another person's address.
 
-use super::{MAIL, addresses};
+use super::MAIL;
 use crate::accounts::users::{self, CreateUser};
 use crate::engine::prelude::*;
 use crate::entity::User;
@@ -36,11 +36,7 @@ impl Rules for SignUp {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<User>, Stop> {
-        let created = users::create(context, self.0, true)?;
-        let row = context.read().user(created.answer.id)?;
-        addresses::remove(context, created.answer.id, &row)?;
-        addresses::set_only_claimed(context, created.answer.id, row.email.is_some())?;
-        Ok(created)
+        users::create(context, self.0, true)
     }
 }
 

@@ -13,7 +13,9 @@ use self::waiting::Addressee;
 use crate::access::roles::RoomAccess;
 use crate::accounts::grants::{Delegation, Grant, Kind};
 use crate::accounts::in_person::{self, Doubt};
-use crate::accounts::mail::{addresses, links};
+use crate::accounts::mail::outcomes::{self, Outcome};
+use crate::accounts::mail::vouching::{self, Voucher};
+use crate::accounts::mail::{VOUCHERS, addresses, links};
 use crate::accounts::refusal::AccountRefusal;
 use crate::engine::prelude::*;
 use crate::engine::version::SHARES;
@@ -60,6 +62,8 @@ pub(crate) struct InviteLinkRow {
     created_at_ms: u64,
     /// The doubt about the role of an admin who comes by this link.
     doubt: Since<7, Doubt>,
+    /// The number of the latest mail with this link.
+    mail: Since<7, u64>,
 }
 
 impl InviteLinkRow {
@@ -67,7 +71,14 @@ impl InviteLinkRow {
         Delegation::new(Kind::InviteLink, maker, &self.grant.0)
     }
 
-    fn address(&self) -> Option<&str> {
+    /// Lets the link end with its latest mail. A later timer only delays the removal of an expired link.
+    pub(crate) fn follow_mail(&mut self, mail: u64, expires_ms: u64) {
+        if mail >= self.mail.0 {
+            (self.mail.0, self.expires_ms) = (mail, expires_ms);
+        }
+    }
+
+    pub(crate) fn address(&self) -> Option<&str> {
         match &self.recipient {
             Recipient::Address(address) => Some(address.as_str()),
             Recipient::Token(_) => None,
@@ -133,6 +144,7 @@ impl Rules for CreateInviteLink {
             uses: 0,
             created_at_ms: context.wall_ms,
             doubt: context.since(doubt),
+            mail: Since(0),
         };
         // Only admins may learn who has an account.
         if who.is_admin() && waiting::addressee(&read, &who, row.address(), row.role)? == Addressee::Taken {
@@ -230,6 +242,7 @@ pub struct InviteLink {
     pub uses_max: Option<u32>,
     pub uses: u32,
     pub created_at_ms: u64,
+    pub mail: Option<Outcome>,
 }
 
 impl TypedQuery for ListInviteLinks {
@@ -265,6 +278,7 @@ impl TypedQuery for ListInviteLinks {
                     uses_max: row.uses_max,
                     uses: row.uses,
                     created_at_ms: row.created_at_ms,
+                    mail: outcomes::of(read, who, key.maker, row.mail.0)?,
                 });
             }
         }
@@ -274,10 +288,14 @@ impl TypedQuery for ListInviteLinks {
 }
 
 /// Deletes the invitations to a deleted user's address. They would keep the address, and let that person back in.
-pub(crate) fn delete_for<V: View>(context: &mut Context<'_, V>, user: &UserRow) -> Result<(), Fatal> {
-    let Some(email) = &user.email else {
+pub(crate) fn delete_for<V: View>(context: &mut Context<'_, V>, id: UserId, user: &UserRow) -> Result<(), Fatal> {
+    let Some(email) = user.email.as_deref() else {
         return Ok(());
     };
+    // Typing a stranger's address and leaving must not end the stranger's invitation.
+    if context.version >= VOUCHERS && vouching::voucher(&context.read(), id, user)? == Some(Voucher::Nobody) {
+        return Ok(());
+    }
     for (key, row) in all(&context.read())? {
         if row.is_for(email) {
             context.delete_invisible(key);

@@ -5,8 +5,10 @@ use super::waiting::{self, Addressee};
 use super::{InviteLinkRow, InviteRole, Recipient, arrival};
 use crate::access::bans;
 use crate::accounts::in_person::{self, Way};
+use crate::accounts::issuers::{SignInWithIssuer, imported};
 use crate::accounts::last_use::{self, Used};
-use crate::accounts::mail::{addresses, links};
+use crate::accounts::mail::vouching::{self, Voucher};
+use crate::accounts::mail::{VOUCHERS, links};
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::users::{CreateUser, UpdateUser, UpdateUserFlags};
 use crate::chat::rooms::closing;
@@ -32,7 +34,7 @@ pub struct InvitePreview {
     pub role: InviteRole,
     pub rooms: Vec<String>,
     pub email: Option<String>,
-    /// The imported account that the link opens.
+    /// The waiting account that the link opens.
     pub user: Option<String>,
     /// Whether the address belongs to an account that the link does not open.
     pub has_account: bool,
@@ -71,7 +73,7 @@ impl TypedQuery for PreviewInviteLink {
     }
 }
 
-/// Makes an account with a link, or gives an imported one its first password. Root only: the node proposes it with the
+/// Makes an account with a link, or gives a waiting one its first password. Root only: the node proposes it with the
 /// token from the request.
 ///
 /// ```script
@@ -106,7 +108,7 @@ impl TypedQuery for PreviewInviteLink {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SignUpWithLink {
     pub token: TokenHash,
-    /// The name of the new account, or of the imported one.
+    /// The name of the new account, or of the waiting one.
     pub user: String,
     /// Only for a new account.
     pub display_name: Option<String>,
@@ -153,9 +155,14 @@ impl Rules for SignUpWithLink {
             password_hash: Patch::Set(self.password_hash),
             ..UpdateUser::default()
         };
+        // From this version on, a first password would mail a link to an address that is still unconfirmed.
+        let confirms_first = context.version >= VOUCHERS;
+        if let Some(address) = link.row.address().filter(|_| confirms_first) {
+            vouching::store(context, user, address, Voucher::Owner)?;
+        }
         UpdateUserFlags::new(password, Some(is_guest), None).apply(context)?;
-        if let Some(address) = link.row.address() {
-            addresses::confirm(context, user, address)?;
+        if let Some(address) = link.row.address().filter(|_| !confirms_first) {
+            vouching::store(context, user, address, Voucher::Owner)?;
         }
         if link.row.role == InviteRole::Admin && !is_guest {
             let promotion = UpdateUser {
@@ -193,7 +200,7 @@ impl SignUpWithLink {
 }
 
 /// Adds the caller to the rooms of a link, and leaves the caller's role as it is. It counts as a use only if the caller
-/// joins a room.
+/// joins a room, or if the link was mailed to the caller.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AcceptInviteLink {
     pub token: TokenHash,
@@ -228,9 +235,40 @@ impl Rules for AcceptInviteLink {
                 rooms.push(name);
             }
         }
-        match rooms.is_empty() {
+        let is_addressee = match link.row.address() {
+            Some(address) => vouching::accept_invited(context, address)?,
+            None => false,
+        };
+        if is_addressee {
+            // The use takes a revision even without rooms, so that the audit has it.
+            context.put(link.key, &link.row);
+            context.touch(Touched::Audit);
+        }
+        match rooms.is_empty() && !is_addressee {
             true => Ok(Applied::new(Changed)),
             false => link.spend(context, who.id, rooms),
+        }
+    }
+}
+
+/// Lets the unknown identity of a sign-in into the account that an invitation opens. [`AcceptInviteLink`] gives the rooms.
+pub(crate) fn open_for_login<V: View>(
+    context: &mut Context<'_, V>,
+    token: TokenHash,
+    sign_in: &SignInWithIssuer,
+) -> Result<(), Stop> {
+    let read = context.read();
+    let link = ValidLink::find(&read, token, context.now_ms())?;
+    let Some(address) = link.row.address() else {
+        return Ok(());
+    };
+    match waiting::addressee(&read, &link.maker, Some(address), link.row.role)? {
+        Addressee::New => Ok(()),
+        Addressee::Waiting(user) if !imported::has_former_account(&read, sign_in)? => {
+            imported::open(context, sign_in, user, address, Voucher::Owner)
+        }
+        Addressee::Waiting(_) | Addressee::Taken => {
+            Err(AccountRefusal::LoginHasAccount(sign_in.identity.clone()).into())
         }
     }
 }

@@ -1,10 +1,11 @@
-//! Imported people who cannot sign in yet. An admin's invitation to the address of one opens that account.
+//! People whom an import or an admin has added, and who cannot sign in yet. An admin's invitation to the address of one
+//! opens that account.
 
 use std::collections::BTreeSet;
 
 use super::InviteRole;
 use crate::accounts::issuers::imported;
-use crate::accounts::mail::addresses;
+use crate::accounts::mail::{VOUCHERS, addresses, vouching};
 use crate::engine::prelude::*;
 use crate::entity::User;
 use crate::policy::enforce;
@@ -33,7 +34,11 @@ pub(super) fn addressee<V: View + ?Sized>(
     if addresses::confirmed_by(read, addresses::hash(address))?.is_some() {
         return Ok(Addressee::Taken);
     }
-    if let Some((user, _)) = imported::waiting_for(read, address)? {
+    let waiting = match imported::waiting_for(read, address)? {
+        None => vouching::added_for(read, address)?,
+        found => found,
+    };
+    if let Some(user) = waiting {
         let account = read.user(user)?;
         let fits_role = role != InviteRole::Guest || account.is_guest.0;
         let opens = maker.is_admin() && fits_role && split_fatal(enforce::check_password(read, &account))?.is_ok();
@@ -43,7 +48,12 @@ pub(super) fn addressee<V: View + ?Sized>(
             Addressee::Taken
         });
     }
-    // Other users who can sign in do not count, because they may have typed a stranger's address.
+    if read.version()? >= VOUCHERS {
+        return Ok(match vouching::holders(read, address)?.is_empty() {
+            true => Addressee::New,
+            false => Addressee::Taken,
+        });
+    }
     for user in addresses::users_of(read, address)? {
         if read.row(at::Imported { user })?.is_some() || !imported::can_sign_in(read, user, &read.user(user)?)? {
             return Ok(Addressee::Taken);
@@ -76,7 +86,7 @@ impl TypedQuery for ListWaitingPeople {
             }
         }
         let candidates = read.map_group(&KeyGroup::all::<at::User>(), usize::MAX, |key, row: UserRow| {
-            let is_uninvited = row.email.is_some_and(|address| {
+            let is_uninvited = row.email.into_text().is_some_and(|address| {
                 addresses::check(&address).is_ok() && !invited.contains(&address.to_lowercase())
             });
             Ok((is_uninvited && row.password_hash.is_none()).then_some(at::User::decode(key)?.user))
@@ -84,7 +94,10 @@ impl TypedQuery for ListWaitingPeople {
         let mut people = Vec::new();
         for user in candidates.into_iter().flatten() {
             let account = read.user(user)?;
-            if addressee(read, who, account.email.as_deref(), InviteRole::User)? == Addressee::Waiting(user) {
+            // An app's users look like people whom an admin has added, and must not be invited in bulk.
+            if read.row(at::Imported { user })?.is_some()
+                && addressee(read, who, account.email.as_deref(), InviteRole::User)? == Addressee::Waiting(user)
+            {
                 people.push(account.entity(user));
             }
             if people.len() == LISTED_MAX {

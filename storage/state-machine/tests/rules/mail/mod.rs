@@ -1,5 +1,7 @@
 //! Tests the index of addresses at an upgrade, and the bounds of the outbox.
 
+mod ways_in;
+
 use quorate_state_machine::accounts::cleanup::{self, ContinueCleanup};
 use quorate_state_machine::accounts::mail::addresses::{self, ConfirmAddress};
 use quorate_state_machine::accounts::mail::links::RequestReset;

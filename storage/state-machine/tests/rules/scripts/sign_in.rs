@@ -120,6 +120,8 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
                 address: part.take("address"),
                 logins: part.take("login").iter().map(|login| token_hash(login)).collect(),
                 app: app(part),
+                trusted_address: Since(part.take("trusted")),
+                invitation: Since(part.take("invitation").as_deref().map(token_hash)),
                 sign_in: Box::new(with_issuer(part)),
             })
         }
