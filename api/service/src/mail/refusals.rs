@@ -76,7 +76,7 @@ const TABLE: &[(&[Stage], &str, Verdict)] = &[
 
 /// Classifies a reply that begins with its code.
 pub(super) fn classify(stage: Stage, reply: &str) -> Verdict {
-    // Whoever chooses a recipient must not choose the verdict.
+    // The words of an address must not decide, because any user can choose one.
     let reply = without_addresses(reply).to_ascii_lowercase();
     let codes: Vec<&str> = reply
         .split([' ', '-', '#', ','])

@@ -4,6 +4,7 @@ import { LoadStatus, fieldValue, useLoaded } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import type { Actions } from "../account/security-steps.js";
 import { chat } from "../chat.js";
+import { outcomeText, useReloadWhileSending } from "./outcome.js";
 import { refusalText } from "./request.js";
 import { mailTexts } from "./texts.js";
 
@@ -13,6 +14,7 @@ export function Address({ actions, problem }: { actions: Actions; problem?: stri
   const texts = mailTexts();
   const loaded = useLoaded(async () => (await mail.isEnabled().catch(() => false)) && mail.address());
   const own = loaded.value;
+  useReloadWhileSending([own ? own.confirmation : undefined], loaded.reload);
   if (!own) {
     return <LoadStatus of={loaded}>{texts.isOff}</LoadStatus>;
   }
@@ -32,9 +34,12 @@ export function Address({ actions, problem }: { actions: Actions; problem?: stri
     <>
       <p role="status">
         {own.confirmed ? texts.confirmed(own.email ?? "") : !own.pending && texts.unconfirmed}{" "}
-        {own.pending && texts.pending(own.pending)}
+        {own.pending && own.confirmation?.state !== "refused" && texts.pending(own.pending)}{" "}
+        {own.confirmation && outcomeText(own.confirmation)}
       </p>
-      {!(isGuest && own.confirmed) && (
+      {own.undeliverable && <p class="qr-problem">{texts.undeliverable(own.undeliverable)}</p>}
+      {own.vouched_by && own.vouched_by !== "owner" && <small>{texts.vouchers[own.vouched_by]}</small>}
+      {!(isGuest && own.confirmed && !own.undeliverable) && (
         <form
           class="beside"
           onSubmit={(event) => {

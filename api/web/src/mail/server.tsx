@@ -5,9 +5,12 @@ import { LoadStatus, fieldValue, useLoaded } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { ActionDialog } from "../admin/action-dialog.js";
-import { chat, open, showNotice } from "../chat.js";
+import { chat, fullTimeOf, open, showNotice } from "../chat.js";
 import { t } from "../texts.js";
+import { outcomeText } from "./outcome.js";
+import { RecentMails } from "./recent.js";
 import { useRequest } from "./request.js";
+import { SignInFields, readSignIn } from "./sign-in.js";
 import { mailTexts } from "./texts.js";
 
 const MINUTE_MS = 60_000;
@@ -23,12 +26,36 @@ export function MailServer(): VNode {
   return (
     <div class="admin-column">
       <p>{texts.purpose}</p>
+      {status?.pause && <Pause pause={status.pause} onChange={loaded.reload} />}
       {status ? (
         <ServerForm server={status.server} pageUrl={status.pageUrl} onChange={loaded.reload} />
       ) : (
         <LoadStatus of={loaded} />
       )}
       {status?.server && <TestForm unsent={status.unsent} />}
+      {status?.server && <RecentMails onRefresh={loaded.reload} />}
+    </div>
+  );
+}
+
+function Pause({ pause, onChange }: { pause: components["schemas"]["MailPause"]; onChange: () => void }): VNode {
+  const texts = mailTexts();
+  const { step, problem, run } = useRequest({});
+  return (
+    <div class="mail-pause">
+      <p class="qr-problem" role="status">
+        {problem || outcomeText({ state: "waiting", paused: pause.subject, reason: pause.reason })}
+      </p>
+      <p>{texts.nextAttempt(fullTimeOf(pause.retry_at))}</p>
+      <button
+        type="button"
+        aria-disabled={step === "busy"}
+        onClick={() => {
+          run(() => quorate.post("/v1/mail/resume").then(onChange));
+        }}
+      >
+        {texts.resume}
+      </button>
     </div>
   );
 }
@@ -44,15 +71,17 @@ function ServerForm({
 }): VNode {
   const texts = mailTexts();
   const [security, setSecurity] = useState(server?.security ?? "starttls");
-  const { step, problem, run } = useRequest({ 400: texts.badSetting, 409: texts.needsUpgrade });
+  const { step, problem, run } = useRequest({
+    400: (cause) => (/^(certificate|token_url|service_account)/.test(cause) ? cause : texts.badSetting),
+    409: texts.needsUpgrade,
+  });
   const save = async (form: HTMLFormElement) => {
     const value = (name: string) => fieldValue(form, name).trim();
     const body = {
       host: value("host"),
       port: Number(value("port")) || undefined,
       security,
-      user: value("user") || undefined,
-      password: fieldValue(form, "password") || undefined,
+      ...readSignIn(form),
       sender: value("sender"),
       base_url: value("url"),
       digest_after_ms: Math.round(Number(value("minutes")) * MINUTE_MS),
@@ -109,23 +138,7 @@ function ServerForm({
         {texts.sender}
         <input name="sender" defaultValue={server?.sender} placeholder="Chat <chat@example.org>" required />
       </label>
-      {security !== "none" && (
-        <>
-          <label>
-            {t.userName}
-            <input name="user" defaultValue={server?.user} autocomplete="off" autocapitalize="none" />
-          </label>
-          <label>
-            {t.password}
-            <input
-              name="password"
-              type="password"
-              placeholder={server?.user && texts.passwordAgain}
-              autocomplete="new-password"
-            />
-          </label>
-        </>
-      )}
+      {security !== "none" && <SignInFields server={server} />}
       <label>
         {texts.baseUrl}
         <input name="url" type="url" defaultValue={server?.base_url ?? pageUrl} required />
@@ -178,7 +191,7 @@ function TestForm({ unsent }: { unsent: number }): VNode {
       >
         <label>
           {texts.testTo}
-          <input name="email" type="email" required autocomplete="email" />
+          <input name="email" inputMode="email" autocapitalize="none" required autocomplete="email" />
         </label>
         <button type="submit" aria-disabled={step === "busy"}>
           {texts.test}

@@ -92,6 +92,47 @@ describe("e-mail", LONG, () => {
     await click("Send test", "cannot be reached");
   });
 
+  test("an admin sees why mail is refused or waits, and ends a pause", async (t) => {
+    const { root } = fixture.cluster;
+    const mailbox = await startMailbox();
+    t.after(mailbox.stop);
+    const server = { host: "127.0.0.1", port: mailbox.port, sender: "chat@a.test", base_url: fixture.proxy.url };
+    await root.put("/v1/mail/server", { body: { ...server, security: "none" } });
+    const invite = (email) => root.post("/v1/invite-links/mail", { body: { email } });
+    const states = async () => (await root.get("/v1/invite-links")).links.map(({ mail }) => mail.paused ?? mail.state);
+    mailbox.refusals.set("typo@a.test", "5.1.1 <b>No such user</b>");
+    await invite("typo@a.test");
+    await eventually(async () => (await states()).includes("refused"), "the invitation is refused");
+    mailbox.refusals.set("chat@a.test", "5.4.5 Daily limit reached");
+    await invite("kim@a.test");
+    await eventually(async () => (await states()).includes("account"), "the account is paused");
+
+    const dee = await fixture.newUser(t, "dee");
+    await root.patch("/v1/users/{user}", { path: { user: "dee" }, body: { role: "admin" } });
+    const page = await fixture.open(t, dee, "#/admin/mail");
+    const refused = "The mail was refused. Reason: 550 5.1.1 <b>No such user</b>";
+    await page.getByText(refused).waitFor();
+    await page.getByRole("status").getByText("Daily limit reached").waitFor();
+    await page.getByLabel("Encryption").selectOption("tls");
+    await page.getByLabel("Sign in with").selectOption("refresh_token");
+    await checkAppearance(page, "mail-outcomes");
+    mailbox.refusals.clear();
+    await page.getByRole("button", { name: "Try now" }).click();
+    await mailbox.next("kim@a.test");
+
+    await page.getByLabel("User name").fill("chat@a.test");
+    await page.getByLabel("Token URL").fill(`${fixture.proxy.url}/token`);
+    for (const label of ["Client ID", "Client secret", "Refresh token"]) {
+      await page.getByLabel(label, { exact: true }).fill("example");
+    }
+    await page.getByRole("button", { name: "Save", exact: true }).click();
+    await page.getByText("Saved.").first().waitFor();
+    assert.equal((await root.get("/v1/mail/server")).server.oauth.grant, "refresh_token");
+
+    await page.getByRole("button", { name: "Invite people" }).click();
+    await page.getByRole("dialog").getByText(refused).waitFor();
+  });
+
   test("the next leader sends what the last one could not, and no disk has the token", async (t) => {
     const { cluster } = fixture;
     const mailbox = await startMailbox();

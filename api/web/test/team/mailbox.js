@@ -8,10 +8,17 @@ import { eventually } from "../../../sdk/typescript/test/until.js";
 export async function startMailbox() {
   const all = [];
   const taken = new Set();
+  const refusals = new Map();
+  const check = ({ address }, _, done) => {
+    const text = refusals.get(address);
+    done(text && Object.assign(new Error(text), { responseCode: 550 }));
+  };
   const server = new SMTPServer({
     disabledCommands: ["AUTH", "STARTTLS"],
     disableReverseLookup: true,
     closeTimeout: 1,
+    onMailFrom: check,
+    onRcptTo: check,
     onData(stream, { envelope }, done) {
       const recipients = envelope.rcptTo.map(({ address }) => address);
       simpleParser(stream).then((mail) => {
@@ -26,6 +33,8 @@ export async function startMailbox() {
   return {
     port: server.server.address().port,
     all,
+    /** The texts with which to refuse senders and recipients, by their address. */
+    refusals,
 
     /** Waits for a mail to this address that no earlier call has returned. */
     async next(address, subject = /^/) {

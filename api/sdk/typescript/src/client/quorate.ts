@@ -52,6 +52,9 @@ export interface QuorateOptions {
   random?: () => number;
 }
 
+/** How long a node may wait for a slow SMTP server. A shorter attempt would send the test mail again. */
+const TEST_MAIL_MS = 140_000;
+
 /** Routes that are safe to repeat. They get no idempotency key, which nodes would have to store for a day. */
 const WITHOUT_KEY: readonly string[] = [
   "/v1/files/{file}/link",
@@ -283,7 +286,8 @@ export class Quorate extends Store {
     [input = {}]: readonly [AnyInput?],
   ): Promise<ResponseOf<M, P>> {
     const request = { ...this.#request(method, path, input), check: input.scope?.check };
-    const { wait_ms: waitMs = 0 } = (input.body ?? input.query ?? {}) as { wait_ms?: number };
+    const usualWaitMs = path === "/v1/mail/test" ? TEST_MAIL_MS : 0;
+    const { wait_ms: waitMs = usualWaitMs } = (input.body ?? input.query ?? {}) as { wait_ms?: number };
     const { deadlineMs = this.#timeouts.deadlineMs + waitMs, attemptMaxMs } = input;
     const timeouts = { ...this.#timeouts, waitMs, deadlineMs, attemptMaxMs };
     const terms = { isRead: method === "get", deadlineMs, signal: input.signal, scope: input.scope };
