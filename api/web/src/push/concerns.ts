@@ -13,7 +13,7 @@ const MESSAGE_AGE_MAX_MS = 3_600_000;
 const WAITING_MAX = 500;
 
 /** A message that notifies the user. */
-export interface News {
+export interface Notifying {
   readonly message: Message;
   readonly room: Room;
   readonly concern: string | undefined;
@@ -60,15 +60,15 @@ export async function concernOf(room: Room, message: Pick<Message, "seq" | "send
  * Calls `tell` once for each message that notifies, in their order. While `wantsAll` is false, it asks only about
  * reminders and keywords, for which the list of rooms has no sign.
  */
-export function watchNews(wantsAll: () => boolean, tell: (news: News) => Promise<void>): void {
+export function watchMessages(wantsAll: () => boolean, tell: (found: Notifying) => Promise<void>): void {
   let [queue, waiting] = [Promise.resolve(), 0];
-  const enqueue = (isMentioned: boolean, work: () => Promise<News | undefined>) => {
+  const enqueue = (isMentioned: boolean, work: () => Promise<Notifying | undefined>) => {
     const user = chat.me?.id;
     if (waiting < (isMentioned ? 2 : 1) * WAITING_MAX) {
       waiting++;
       queue = queue
         .then(work)
-        .then((news) => (news && chat.me?.id === user ? tell(news) : undefined))
+        .then((found) => (found && chat.me?.id === user ? tell(found) : undefined))
         .catch(() => undefined)
         .finally(() => waiting--);
     }
@@ -78,7 +78,7 @@ export function watchNews(wantsAll: () => boolean, tell: (news: News) => Promise
     if (!isSkipped && isFresh(message.sent_at) && !message.streaming && message.kind !== "system") {
       const all = wantsAll();
       // The first message of a new chat can arrive before its room is loaded.
-      enqueue(mentionsUser(message, chat.me), async () => newsOfMessage(await chat.open(message.room), message, all));
+      enqueue(mentionsUser(message, chat.me), async () => askAboutMessage(await chat.open(message.room), message, all));
     }
   });
   chat.on("edit", (edit) => {
@@ -87,12 +87,12 @@ export function watchNews(wantsAll: () => boolean, tell: (news: News) => Promise
     // An edit may add a mention, or end a streaming message or a call.
     const mayNotify = isMentioned || edit.streaming === false || edit.attributes?.call !== undefined;
     if (room && mayNotify && (wantsAll() || edit.streaming === false)) {
-      enqueue(isMentioned, () => newsOfEdit(room, edit));
+      enqueue(isMentioned, () => askAboutEdit(room, edit));
     }
   });
 }
 
-async function newsOfMessage(room: Room, message: Message, wantsAll: boolean): Promise<News | undefined> {
+async function askAboutMessage(room: Room, message: Message, wantsAll: boolean): Promise<Notifying | undefined> {
   const isForUser = mentionsUser(message, chat.me) || (isDirect(room) && !room.isNotes);
   const isCandidate =
     room.isNotes
@@ -106,7 +106,7 @@ async function newsOfMessage(room: Room, message: Message, wantsAll: boolean): P
   return notifies && rev <= message.rev && concern !== "call" ? { message, room, concern } : undefined;
 }
 
-async function newsOfEdit(room: Room, { seq, rev }: FeedEvents["edit"]): Promise<News | undefined> {
+async function askAboutEdit(room: Room, { seq, rev }: FeedEvents["edit"]): Promise<Notifying | undefined> {
   const answer = await chat.notifications.concern(room.name, seq);
   if (answer.rev !== rev) {
     return undefined;

@@ -8,7 +8,7 @@ import { localStore } from "../storage.js";
 import { language, t } from "../texts.js";
 import { callOptions, callTagOf } from "./call.js";
 import { wordsFor } from "./catalogue.js";
-import { type News, concernOf, isDirect, isFresh, settingsIn, watchNews } from "./concerns.js";
+import { type Notifying, concernOf, isDirect, isFresh, settingsIn, watchMessages } from "./concerns.js";
 import { isPushEnabled, registeredWorker, worker } from "./device.js";
 import { permits } from "./rules.js";
 
@@ -37,7 +37,7 @@ function canShow(): boolean {
   return isNotifyEnabled.value && !document.hasFocus();
 }
 
-async function notify({ message, room, concern }: News): Promise<void> {
+async function notify({ message, room, concern }: Notifying): Promise<void> {
   const { seq, thread, sender, sender_id } = message;
   await namesLoaded([sender_id ?? sender, ...(Array.isArray(message.mentions) ? message.mentions : [])], room);
   const title =
@@ -182,5 +182,5 @@ function closeCallsIfFocused(): void {
 calls.subscribe(followCalls);
 addEventListener("focus", closeCallsIfFocused);
 closeCallsIfFocused();
-watchNews(canShow, notify);
+watchMessages(canShow, notify);
 chat.on("invitation", (invitation) => void notifyOfInvitation(invitation).catch(() => undefined));

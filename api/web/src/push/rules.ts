@@ -1,5 +1,5 @@
 // What the open page decides without a node. Nodes push nothing while the page is open, so the page notifies by itself.
-// For a message it asks a node. `test/push-rules.test.js` holds these functions and the nodes to one table of cases.
+// For a message it asks a node. `notification-rules.test.js` holds these functions and the nodes to one table of cases.
 
 import type { NotificationPreferences, NotificationRules } from "@quorate/client";
 

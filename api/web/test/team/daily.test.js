@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { LONG, eventually } from "../../../sdk/typescript/test/until.js";
 import { PHONE, checkAppearance, useFixture } from "../fixture.js";
-import { recordNotifications } from "../notifications.js";
+import { recordNotifications } from "./notification-log.js";
 
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const item = (page, name) => page.getByRole("menuitem", { name });

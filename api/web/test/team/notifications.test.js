@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { LONG, eventually } from "../../../sdk/typescript/test/until.js";
 import { PHONE, checkAppearance, useFixture } from "../fixture.js";
-import { recordNotifications } from "../notifications.js";
+import { recordNotifications } from "./notification-log.js";
 
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const openSettings = (page) => page.locator(".sidebar .me").click();
@@ -84,6 +84,15 @@ describe("notifications of the open page", LONG, () => {
     const asked = page.waitForResponse("**/concern*");
     await room.send("during the pause");
     await asked;
+    await page.evaluate(() => {
+      window.AudioContext = function () {
+        window.shown.push("a ring tone");
+      };
+    });
+    const askedAboutCall = page.waitForResponse("**/concern*");
+    await dan.quorate.post("/v1/rooms/{room}/calls", { path: { room: room.name }, body: { peer: "dan" } });
+    await askedAboutCall;
+    await button(page, "Decline").click();
     await phone.getByText("通知已暂停至").waitFor();
     await checkAppearance(phone, "phone-paused");
     await button(phone, "恢复").click();
@@ -139,5 +148,7 @@ describe("notifications below cluster version 7", LONG, () => {
     assert.equal(await page.getByLabel("Keywords").count(), 0);
     await (await ida.create({ room: "old", kind: "group", members: ["hal"] })).send("Still here");
     await shown("ida (old): Still here");
+    await (await ida.create({ room: "new", kind: "group" })).invite("hal");
+    await page.waitForFunction(() => document.title === "(2) Quorate");
   });
 });

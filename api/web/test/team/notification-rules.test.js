@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { Chat, startCluster } from "./client.js";
+import { Chat, startCluster } from "../client.js";
 
-const entryPoints = [fileURLToPath(new URL("../src/push/rules.ts", import.meta.url))];
+const entryPoints = [fileURLToPath(new URL("../../src/push/rules.ts", import.meta.url))];
 const { outputFiles } = await build({ entryPoints, bundle: true, format: "esm", write: false });
 const { mayHaveKeyword, permits } = await import(
   `data:text/javascript;base64,${Buffer.from(outputFiles[0].contents).toString("base64")}`
