@@ -3,11 +3,11 @@
 // Its scope is /page/, where it controls no page. A push subscription belongs to one scope, so that must not change.
 
 import type { PushMessage } from "@quorate/client";
-import { hrefOf } from "../routing/url.js";
+import { type Route, hrefOf } from "../routing/url.js";
 import type { WorkerScope } from "../service-worker.js";
 import { callOptions, callTagOf } from "./call.js";
+import { wordsFor } from "./catalogue.js";
 import { loadLanguage } from "./language.js";
-import { en, zh } from "./texts.js";
 
 declare const self: WorkerScope;
 
@@ -41,14 +41,15 @@ self.addEventListener("notificationclick", (event) => {
 });
 
 async function show(message: PushMessage): Promise<void> {
-  const { id, room, title = room, seq, thread, sender, text, file, reason, call } = message;
+  const { id, room, seq, text, call, event = "" } = message;
   // A page that has the focus rings by itself.
   const isRinging = call === true && (await pages()).some(({ focused }) => focused);
   if (isRinging && !(await mustAlwaysNotify())) {
     return;
   }
-  // With the room as its tag, a notification replaces the previous one from that room.
-  const common = { icon: "icon.svg", tag: call ? callTagOf(room) : room };
+  // With the room as its tag, a notification replaces the previous one from that room. One without a message
+  // replaces the previous one of its kind.
+  const common = { icon: "icon.svg", tag: call ? callTagOf(room) : seq === 0 ? `/${event}` : room };
   const [before] = await self.registration.getNotifications({ tag: common.tag }).catch(() => []);
   const { ids = [] } = (before?.data ?? {}) as Partial<NotificationData>;
   if (before && ids.includes(id)) {
@@ -57,33 +58,54 @@ async function show(message: PushMessage): Promise<void> {
     const again = { ...common, body, requireInteraction, data: before.data as unknown, silent: true };
     return self.registration.showNotification(before.title, again);
   }
-  // Bidirectional control characters in a file's name can disguise a program as a picture.
-  const attachment = file === undefined ? "" : `📎 ${file.replace(/\p{Bidi_Control}/gu, "")}`;
-  const texts = (await loadLanguage()).startsWith("zh") ? zh : en;
+  const language = await loadLanguage();
   const isMissed = !call && (await closeCall(room, seq));
   const content = call
-    ? callOptions(room, text === "Video call", texts)
-    : { body: isMissed ? texts.missedCall : `${text}\n${attachment}`.trim() || "📎" };
+    ? callOptions(room, text === "Video call", language)
+    : { body: isMissed ? wordsFor("missedCall", language) : bodyOf(message) };
   const data: NotificationData = {
-    href: hrefOf({ page: "room", room, side: thread, at: call ? undefined : seq }),
+    href: hrefOf(routeOf(message)),
     seq,
     ids: [...ids, id].slice(-IDS_MAX),
   };
   const options = { ...common, ...content, ...(isRinging ? { silent: true } : { renotify: true }), data };
-  return self.registration.showNotification(reason === "direct" ? sender : `${sender} (${title})`, options);
+  return self.registration.showNotification(titleOf(message), options);
+}
+
+/** During an upgrade, a node of an earlier release may send no `shown`. */
+function titleOf({ shown, room, title = room, sender, reason }: PushMessage): string {
+  const names = shown ?? (reason === "direct" ? { title: sender } : { title, sender });
+  return names.sender === undefined ? names.title : `${names.sender} (${names.title})`;
+}
+
+function bodyOf({ shown, text, file }: PushMessage): string {
+  if (file === undefined) {
+    return shown?.text ?? text;
+  }
+  // Bidirectional control characters in a file's name can disguise a program as a picture.
+  const name = file.replace(/[\p{Bidi_Control}\p{Cc}]/gu, "");
+  return (text === "" ? `📎 ${shown?.text ?? name}` : `${shown?.text ?? text}\n📎 ${name}`).trim();
+}
+
+function routeOf({ event, room, seq, thread, call }: PushMessage): Route {
+  if (seq === 0) {
+    return { page: event === "scheduled_failed" ? "scheduled" : "home" };
+  }
+  return { page: "room", room, side: thread, at: call ? undefined : seq };
 }
 
 /** Browsers require a notification for every push, so a silent one takes the place of the call. */
-async function stopRinging({ room, title = room, seq, sender, reason }: PushMessage): Promise<void> {
+async function stopRinging(message: PushMessage): Promise<void> {
+  const { room, seq } = message;
   await closeCall(room, seq);
   if ((await pages()).some(({ focused }) => focused) && !(await mustAlwaysNotify())) {
     return;
   }
-  const { stoppedRinging: body } = (await loadLanguage()).startsWith("zh") ? zh : en;
+  const body = wordsFor("stoppedRinging", await loadLanguage());
   // The tag is not that of the call, because the room's next call may already ring.
   const tag = `${callTagOf(room)}/stopped`;
   const options = { icon: "icon.svg", tag, body, silent: true, data: { href: hrefOf({ page: "room", room }) } };
-  return self.registration.showNotification(reason === "direct" ? sender : `${sender} (${title})`, options);
+  return self.registration.showNotification(titleOf(message), options);
 }
 
 /** Closes the notification of the call with this seq, if there is one. A call is pushed again when it is missed. */

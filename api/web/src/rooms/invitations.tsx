@@ -35,7 +35,7 @@ export function Invitations(): VNode | null {
     <section class="invitations" aria-label={t.invitations}>
       <h2>{t.invitations}</h2>
       <ul>
-        {invitations.map(({ room, title = room, by, role }) => (
+        {invitations.map(({ room, title = room.startsWith("matrix:") ? t.unnamedRoom : room, by, role }) => (
           <li key={room}>
             <span class="qr-title">{title}</span>
             <small>

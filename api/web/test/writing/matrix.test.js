@@ -34,6 +34,19 @@ describe("Matrix in the page", LONG, async () => {
     await page.locator(".qr-text", { hasText: "Here now" }).waitFor();
   });
 
+  test("a room without a title is named after its other members", async (t) => {
+    const [una, vic] = [await fixture.newUser(t, "una"), await fixture.newUser(t, "vic")];
+    const matrix = await matrixOf(una);
+    await fixture.cluster.root.patch("/v1/users/{user}", { path: { user: "una" }, body: { display_name: "Una Roe" } });
+    let id;
+    await eventually(async () => (id = (await matrix("POST", "createRoom", { invite: ["@vic:localhost"] })).room_id));
+    const room = await vic.join(`matrix:${parseInt(id.slice(1))}`);
+    await room.send({ text: "**Hello** @una", mentions: ["una"], attributes: { format: "markdown" } });
+    const page = await fixture.open(t, vic, `#/room/${room.name}`);
+    await page.getByRole("heading", { name: "Una Roe" }).waitFor();
+    await page.getByRole("link", { name: /Una Roe.*You: Hello @Una Roe/ }).waitFor();
+  });
+
   test("no clear text gets into a room that is encrypted while a message waits", async (t) => {
     const eve = await fixture.newUser(t, "eve");
     const matrix = await matrixOf(eve);

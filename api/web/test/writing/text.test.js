@@ -6,7 +6,14 @@ import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { LONG } from "../../../sdk/typescript/test/until.js";
 
-const modules = ["markdown/parse", "emoji/codes", "composer/mentions", "composer/formatting", "composer/drafts"];
+const modules = [
+  "markdown/parse",
+  "markdown/words",
+  "emoji/codes",
+  "composer/mentions",
+  "composer/formatting",
+  "composer/drafts",
+];
 const { outputFiles } = await build({
   stdin: {
     contents: modules.map((name) => `export * from "./${name}.ts";`).join(""),
@@ -155,6 +162,24 @@ test("a mention in any letter case reaches its member, or is reported", () => {
   const members = Array.from({ length: 51 }, (_, index) => `u${index}`);
   const { mentions, problem } = resolveMentions(`@${members.join(" @")}`, { members });
   assert.deepEqual([mentions.length, problem], [50, "tooMany"]);
+});
+
+test("a quotation calls nobody, whether or not it is shown as Markdown", () => {
+  for (const [text, mentions] of [
+    ["> @room the office is closed\n\nthe lab too?"],
+    ["> @room closed\n> @kim\n@ben see", ["ben"]],
+    [">@room\n  >> @kim\n- > @Émile"],
+    ["> @nobody **closed**"],
+    ["`a` > @ben", ["ben"]],
+    [">5 errors, @ben", ["ben"]],
+    ["> closed\n\n@room see", "room"],
+  ]) {
+    for (const dialect of ["typed", undefined]) {
+      const resolved = resolveMentions(proseOf(text, dialect), { ...audience, mayMentionAll: true });
+      assert.deepEqual(resolved, { mentions, unknown: [], problem: undefined }, text);
+    }
+  }
+  assert.equal(proseOf("> closed\n@ben", "github").trim(), "");
 });
 
 test("an edit changes only the mentions that its text changes", () => {

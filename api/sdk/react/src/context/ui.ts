@@ -83,18 +83,21 @@ export function createUi(
       return locale.t;
     },
     ...timeFormats(locale),
-    ...fileFormats(locale),
+    ...fileFormats(locale, (user) => nameOf(user, user)),
     errorText: (error: unknown) => errorText(error, locale),
     nameOf,
     fullNameOf,
 
-    /** Returns the room's title. A direct room is named after the other user. */
-    titleOf: (room: Room) =>
-      room.isNotes
-        ? locale.t.notes
-        : room.peer === undefined
-          ? withoutOverrides(room.title)
-          : nameOf(room.peer, room.peer),
+    /** Returns the room's title. A direct room, and a Matrix room without a title, is named after the other members. */
+    titleOf: (room: Room) => {
+      const { isNotes, others, summary } = room;
+      if (isNotes || !others) {
+        return isNotes ? locale.t.notes : withoutOverrides(room.title);
+      }
+      const [names, more] = [others.map((user) => nameOf(user, user)), summary.member_count - others.length - 1];
+      const title = names.join(", ") + (more > 0 && names.length > 0 ? ` +${more}` : "");
+      return title || withoutOverrides(summary.title ?? locale.t.unnamedRoom);
+    },
 
     /** Whether the user may pin messages, invite, and change the room. */
     canModerate: (room: Room) => room.role !== "member",

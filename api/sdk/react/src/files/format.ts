@@ -2,10 +2,8 @@
 
 import { type FileInfo, QuorateError } from "@quorate/client";
 import type { Locale } from "../context/ui.js";
-import { htmlOf, parseHtml, textOfHtml } from "../markdown/html.js";
-import { dialectOf, withoutMarks } from "../markdown/parse.js";
+import { wordsOf } from "../markdown/words.js";
 import { isEncrypted } from "../messages/encrypted.js";
-import { excerptOf } from "../messages/excerpt.js";
 import { errorText } from "../texts/errors.js";
 
 const PICTURES = ["image/jpeg", "image/png", "image/webp", "image/gif"];
@@ -18,6 +16,7 @@ export interface Summarized {
   text?: string;
   files?: readonly FileInfo[];
   attributes?: Record<string, unknown>;
+  mentions?: readonly string[] | "room";
 }
 
 export function kindOf({ type }: FileInfo): "picture" | "audio" | "video" | "other" {
@@ -27,7 +26,7 @@ export function kindOf({ type }: FileInfo): "picture" | "audio" | "video" | "oth
   return type.startsWith("audio/") ? "audio" : PICTURES.includes(type) ? "picture" : "other";
 }
 
-export function fileFormats(locale: Locale) {
+export function fileFormats(locale: Locale, nameOf: (user: string) => string) {
   /** Returns the file's name without bidirectional control characters, which can disguise a program as a picture. */
   const fileName = ({ name = locale.t.file }: { name?: string }) => name.replace(/\p{Bidi_Control}/gu, "");
 
@@ -43,7 +42,7 @@ export function fileFormats(locale: Locale) {
     },
 
     /** Returns a short summary of a message: its text, or else the names of its files. */
-    summaryOf: ({ kind, text = "", files = [], attributes }: Summarized, max = SUMMARY_MAX) => {
+    summaryOf: ({ kind, text = "", files = [], attributes, mentions }: Summarized, max = SUMMARY_MAX) => {
       // Nodes write the text of a call in English.
       const [, missed, medium] = (kind === "call" ? /^(missed )?(voice|video) call$/iu.exec(text) : null) ?? [];
       if (medium !== undefined) {
@@ -54,8 +53,7 @@ export function fileFormats(locale: Locale) {
         return locale.t.encrypted;
       }
       if (text !== "" || files.length === 0) {
-        const ofHtml = textOfHtml(parseHtml(htmlOf({ attributes }) ?? "", max)).trim();
-        return ofHtml || withoutMarks(excerptOf(text, max), dialectOf({ attributes }));
+        return wordsOf({ text, attributes, mentions }, max, nameOf);
       }
       const kept = files.filter(({ removed }) => !removed);
       return kept.length > 0 ? kept.map(fileName).join(", ") : locale.t.fileRemoved;

@@ -3,6 +3,7 @@
 import { Marked, type MarkedToken, type Token } from "marked";
 import cjkFriendly from "marked-cjk-friendly";
 import { formulas } from "./formula.js";
+import { MASKS, mask, unmask } from "./masks.js";
 import { parseTyped } from "./typed.js";
 
 /** Programs write GitHub's Markdown. See `typed.ts` for what people write. */
@@ -17,6 +18,8 @@ export const DEPTH_MAX = 16;
 const TOO_DEEP = /^(?:[ \t]*(?:>|(?:[*+-]|\d+[.)])[ \t])){32}/mu;
 /** Matches a long run of white space, for which the parser needs quadratic time. */
 const TOO_BLANK = /(?<![^\S\n])[^\S\n]{256}/u;
+/** People also quote in texts that are not shown as Markdown. `>5 errors`, `>= 2` and `>_<` are no quotations. */
+const QUOTED_LINE = /^[ \t]*(?:(?:[*+-]|\d+[.)]) +)?>(?![\d=_.:]).*/gmu;
 /** The parser pads short rows of a table, so a small text could make millions of cells. */
 const CELLS_MAX = 10_000;
 /** The parser decodes only numeric entities. These are the common named ones. */
@@ -45,7 +48,11 @@ function countSearch(rest: string, before = ""): false {
 
 /** The extension lets emphasis end at Chinese, Japanese and Korean punctuation, as in `**注意：**正文`. */
 const parser = new Marked({ gfm: true, breaks: true, extensions: formulas }, cjkFriendly(), {
-  tokenizer: { emStrong: (rest, _masked, before) => countSearch(rest, before) },
+  tokenizer: {
+    emStrong: (rest, _masked, before) => countSearch(rest, before),
+    // The parser only links email addresses. The renderer finds the other links in the text.
+    url: (rest) => (/^(?:https?:|ftp:|www\.)/iu.test(rest) ? undefined : false),
+  },
 });
 
 /** Returns `undefined` for a plain message. */
@@ -62,28 +69,22 @@ export function hasFormatting(text: string): boolean {
   return parse(text, "typed")?.every(isPlain) === false;
 }
 
-/** Returns a text without its marks, for a summary. */
-export function withoutMarks(text: string, dialect: Dialect | undefined): string {
-  const tokens = dialect && parse(text, dialect);
-  return tokens ? flatten(tokens, true).trim() : text;
-}
-
-/** Returns a text without its marks and its code, in which `@` mentions nobody. */
+/** Returns a text without its marks, and without its code and its quotations, in which `@` mentions nobody. */
 export function proseOf(text: string, dialect: Dialect | undefined): string {
   const tokens = dialect && parse(text, dialect);
-  return tokens ? flatten(tokens, false) : text;
+  return (tokens ? flatten(tokens) : text).replace(QUOTED_LINE, "");
 }
 
-function flatten(tokens: readonly Token[], withCode: boolean, depth = 0): string {
-  const inner = (children: readonly Token[]) => (depth < DEPTH_MAX ? flatten(children, withCode, depth + 1) : "");
+function flatten(tokens: readonly Token[], depth = 0): string {
+  const inner = (children: readonly Token[]) => (depth < DEPTH_MAX ? flatten(children, depth + 1) : "");
   const textOf = (token: MarkedToken): string => {
     switch (token.type) {
-      case "code":
-        return withCode ? `${token.text}\n` : "\n";
       case "codespan":
-        return withCode ? token.text : " ";
-      case "escape":
-        return token.text;
+        // Without the dots, a `>` after code would seem to begin its line.
+        return " … ";
+      case "code":
+      case "blockquote":
+        return "\n";
       case "text":
         return token.tokens ? inner(token.tokens) : decode(token.text);
       case "list":
@@ -104,12 +105,12 @@ function flatten(tokens: readonly Token[], withCode: boolean, depth = 0): string
 /** Returns the tokens, or `undefined` if the text is too complex to be shown as Markdown. */
 export function parse(text: string, dialect: Dialect): Token[] | undefined {
   const cells = text.split(/\n[ \t]*\n/u).reduce((sum, block) => sum + cellsMaxOf(block), 0);
-  if (cells > CELLS_MAX || TOO_DEEP.test(text) || TOO_BLANK.test(text)) {
+  if (cells > CELLS_MAX || TOO_DEEP.test(text) || TOO_BLANK.test(text) || MASKS.test(text)) {
     return undefined;
   }
   searched = 0;
   try {
-    return dialect === "typed" ? parseTyped(text) : parser.lexer(text);
+    return unmask(dialect === "typed" ? parseTyped(mask(text)) : parser.lexer(mask(text)));
   } catch {
     // The parser overflows the stack on other kinds of deep nesting, and `countSearch` can stop it.
     return undefined;

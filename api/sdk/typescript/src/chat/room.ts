@@ -26,7 +26,7 @@ export interface RoomContext {
   readonly changes: ChangeBatcher;
   readonly messagesMax: number;
   readonly saved: SavedMessages;
-  /** Each direct room needs one request to learn its other member. */
+  /** Each room that is named after its members needs one request to learn them. */
   readonly limitPeerRequests: Limited;
   me(): CurrentUser;
   /** Called when data shown in the room list has changed. */
@@ -36,6 +36,9 @@ export interface RoomContext {
   /** Called when the sender of a message turns out to be erased. */
   senderErased(id: number): void;
 }
+
+/** A room without a title is named after this many of its members. */
+const OTHERS_MAX = 3;
 
 /** The maximum number of threads that a room keeps in memory. Only threads without subscribers are evicted. */
 const THREADS_MAX = 20;
@@ -60,8 +63,9 @@ export class Room extends RoomRequests {
   readonly #threads = new Map<number, Thread>();
   #summary: Summary;
   #messages: readonly RoomMessage[] | undefined;
-  #peer: string | undefined;
-  #isPeerRequested = false;
+  #others: readonly string[] = [];
+  /** The number of members at the last request for `#others`. */
+  #othersRequestedAt: number | undefined;
   #hasEnded = false;
 
   /** @internal */
@@ -214,11 +218,23 @@ export class Room extends RoomRequests {
    * arrives.
    */
   get peer(): string | undefined {
-    if (this.#summary.kind === "direct" && !this.#isPeerRequested) {
-      this.#isPeerRequested = true;
-      void this.#context.limitPeerRequests(() => this.#findPeer());
+    return this.#summary.kind === "direct" ? this.others?.[0] : undefined;
+  }
+
+  /**
+   * The members after whom a direct room, or a Matrix room without a title, is named: up to three, without the user.
+   * It is `undefined` for other rooms. The first access starts loading them, as for `peer`.
+   */
+  get others(): readonly string[] | undefined {
+    const { kind, title, member_count } = this.#summary;
+    if (kind !== "direct" && (title !== undefined || !this.name.startsWith("matrix:"))) {
+      return undefined;
     }
-    return this.#peer;
+    if (this.#othersRequestedAt !== member_count) {
+      this.#othersRequestedAt = member_count;
+      void this.#context.limitPeerRequests(() => this.#findOthers());
+    }
+    return this.#others;
   }
 
   /** Loads the newest messages, or the messages around the seq `around`. */
@@ -460,18 +476,19 @@ export class Room extends RoomRequests {
     }
   }
 
-  async #findPeer(): Promise<void> {
+  async #findOthers(): Promise<void> {
     // Another user may have signed in while the request waited for its turn.
     if (this.#hasEnded) {
       return;
     }
     try {
-      const path = { room: this.name };
-      const { members } = await this.#context.quorate.get("/v1/rooms/{room}/members", { path });
-      this.#peer = members.find(({ user }) => user !== this.#context.me().user)?.user;
+      const request = { path: { room: this.name }, query: { limit: OTHERS_MAX + 1 } };
+      const { members } = await this.#context.quorate.get("/v1/rooms/{room}/members", request);
+      const others = members.filter(({ user }) => user !== this.#context.me().user);
+      this.#others = others.slice(0, OTHERS_MAX).map(({ user }) => user);
       this.#setSummary({ ...this.#summary });
     } catch {
-      this.#isPeerRequested = false;
+      this.#othersRequestedAt = undefined;
     }
   }
 
