@@ -44,10 +44,17 @@ before(async () => {
       Session: 600,
       Interaction: 600,
     },
-    claims: { profile: ["name", "preferred_username"], groups: ["groups"] },
+    claims: { profile: ["name", "preferred_username"], groups: ["groups"], email: ["email", "email_verified"] },
     findAccount: (_, id) => ({
       accountId: id,
-      claims: () => ({ sub: id, preferred_username: id, name: `${id} of Corp`, groups: groups[id] ?? [] }),
+      claims: () => ({
+        sub: id,
+        preferred_username: id,
+        name: `${id} of Corp`,
+        groups: groups[id] ?? [],
+        email: `${id}@corp.example`,
+        email_verified: true,
+      }),
     }),
   });
   server.on("request", provider.callback());
@@ -61,6 +68,7 @@ before(async () => {
     admin = { claim = "groups", value = "chat-admins" }
     guest = { claim = "groups", value = "visitors" }
     passwords = false
+    trust_email = true
 
     [[issuer]]
     issuer = "${issuer}/wrong-realm"
@@ -175,6 +183,39 @@ test("the groups of the login make a guest, and take an admin's role away", LONG
   groups.ada = ["staff"];
   await knownAtProvider(t, "ada");
   assert.notEqual((await cluster.root.get("/v1/users/{user}", { path: { user: "ada" } })).role, "admin");
+});
+
+test("an invitation offers the login first, which gives its rooms and a confirmed address", async (t) => {
+  await cluster.root.post("/v1/rooms", { body: { room: "team", kind: "group" } });
+  const { token } = await cluster.root.post("/v1/invite-links", { body: { rooms: ["team"] } });
+  const page = await newPage(t, `#invite=${token}`);
+  await page.getByRole("button", { name: "Sign in with Example Corp" }).waitFor();
+  assert.equal(await page.getByRole("button").first().innerText(), "Sign in with Example Corp");
+  await begin(page);
+  await signInAtProvider(page, "nina");
+  await page.waitForURL(`${proxy.url}/#/room/team`);
+  await page.locator("main .qr-composer textarea").waitFor();
+  const own = await cluster.root.get("/v1/users/{user}/email", { path: { user: "nina" } });
+  assert.deepEqual([own.email, own.confirmed, own.vouched_by], ["nina@corp.example", true, "login"]);
+});
+
+test("a login makes no second account, and the invitation's page says so", async (t) => {
+  await cluster.root.post("/v1/users", { body: { user: "beatrice", email: "bea@corp.example" } });
+  const { token } = await cluster.root.post("/v1/invite-links", { body: {} });
+  const page = await newPage(t, `#invite=${token}`);
+  await begin(page);
+  await signInAtProvider(page, "bea");
+  await page.getByRole("alert").getByText("belongs to an account").waitFor();
+});
+
+test("a login that refuses the scope email is asked again without it", async (t) => {
+  const page = await knownAtProvider(t, "flo");
+  const first = new URL(await authorization(page)).searchParams;
+  assert.equal(first.get("scope"), "openid profile groups email");
+  const refusal = withParameter(`${first.get("redirect_uri")}?error=invalid_scope`, "state", first.get("state"));
+  const second = await next(page, refusal);
+  assert.equal(new URL(second).searchParams.get("scope"), "openid profile groups");
+  assert.equal(await finish(page, await next(page, second)), "flo");
 });
 
 test("a code, a state, a nonce and a ticket work once, and only in their own browser", async (t) => {

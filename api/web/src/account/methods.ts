@@ -16,6 +16,15 @@ export function takeTestTicket(): Ticket | undefined {
   return ticket;
 }
 
+let invitation: string | undefined;
+
+/** Returns, once, whether this tab has just come back from a login that it began at this invitation. */
+export function cameBackTo(token: string): boolean {
+  const cameBack = invitation === token;
+  invitation = undefined;
+  return cameBack;
+}
+
 /** Finishes a sign-in if the browser has just come back from an issuer, and otherwise resumes the stored session. */
 export async function signInOrResume(): Promise<unknown> {
   const ticket = takeTicket();
@@ -25,7 +34,14 @@ export async function signInOrResume(): Promise<unknown> {
     location.replace("#/admin/login");
     return chat.resume();
   }
-  return ticket ? chat.signIn({ ...ticket, device }) : chat.resume();
+  if (!ticket) {
+    return chat.resume();
+  }
+  invitation = /^#invite=(\w+)/.exec(location.hash)?.[1];
+  return chat.signIn({ ...ticket, device, invite: invitation }).catch((error: unknown) => {
+    invitation = undefined;
+    throw error;
+  });
 }
 
 /** Returns the cluster's ways to sign in, or `undefined` until a node has answered. `onRefusal` gets a lasting error. */

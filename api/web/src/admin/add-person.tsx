@@ -8,7 +8,7 @@ import { RoomChoice } from "../invites/room-choice.js";
 import { PasswordLink } from "./password-link.js";
 import { t } from "./texts.js";
 
-/** Creates an account without a password, adds it to rooms, and shows the link that lets its owner in. */
+/** Creates an account without a password, adds it to rooms, and mails and shows a link that lets its owner in. */
 export function AddPerson({ onChange }: { onChange: () => void }): VNode {
   const [problem, setProblem] = useState("");
   const [isBusy, setIsBusy] = useState(false);
@@ -16,12 +16,23 @@ export function AddPerson({ onChange }: { onChange: () => void }): VNode {
 
   const add = async (user: string, form: HTMLFormElement) => {
     const optional = (name: string) => fieldValue(form, name).trim() || undefined;
-    await chat.quorate.post("/v1/users", { body: { user, display_name: optional("name"), email: optional("email") } });
+    const email = optional("email");
+    await chat.quorate.post("/v1/users", { body: { user, display_name: optional("name"), email } });
     const failed: string[] = [];
     for (const room of chat.rooms.filter(({ name }) => chosen.includes(name))) {
       await room.setRole(user, "member").catch(() => failed.push(titleOf(room)));
     }
-    open(<PasswordLink person={{ user }} warning={failed.length > 0 ? t.notAddedTo(failed.join(", ")) : undefined} />);
+    const warnings = failed.length > 0 ? [t.notAddedTo(failed.join(", "))] : [];
+    let mailedTo: string | undefined;
+    try {
+      if (email !== undefined && (await chat.quorate.mail.isEnabled())) {
+        await chat.quorate.post("/v1/invite-links/mail", { body: { email } });
+        mailedTo = email;
+      }
+    } catch (error) {
+      warnings.push(t.notMailed(error instanceof QuorateError ? error.detail : errorText(error)));
+    }
+    open(<PasswordLink person={{ user }} warning={warnings.join(" ")} mailedTo={mailedTo} />);
   };
   const submit = (form: HTMLFormElement) => {
     const user = userNameOf(fieldValue(form, "user"));

@@ -14,13 +14,21 @@ async function makeLink(user: string): Promise<{ url: string; expiresAt: string 
   return { url: new URL(href, public_url).href, expiresAt: expires_at };
 }
 
+interface Properties {
+  person: { user: string };
+  warning?: string;
+  /** The address to which an invitation is on its way. */
+  mailedTo?: string | undefined;
+}
+
 /** Makes a link that sets this person's password, and shows it. */
-export function PasswordLink({ person: { user }, warning }: { person: { user: string }; warning?: string }): VNode {
+export function PasswordLink({ person: { user }, warning, mailedTo }: Properties): VNode {
   const loaded = useLoaded(() => makeLink(user));
   const { value: link, error } = loaded;
   return (
     <Dialog title={t.linkFor(user)}>
       <p class="qr-problem">{warning}</p>
+      {mailedTo && <p>{t.mailedTo(mailedTo)}</p>}
       {link ? (
         <>
           <p>{t.linkExplained(user)}</p>

@@ -1,11 +1,12 @@
 // The dialogs for one person.
 
 import { QuorateError, type User } from "@quorate/client";
-import { Dialog } from "@quorate/react/internal";
+import { Dialog, useLoaded } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { lostWithRole } from "../access/dependents.js";
 import { chat, fullTimeOf, open } from "../chat.js";
+import { mailTexts } from "../mail/texts.js";
 import { ActionDialog, NameField, TermsFields, termsOf } from "./action-dialog.js";
 import { PasswordLink } from "./password-link.js";
 import { Remove } from "./removal.js";
@@ -19,6 +20,7 @@ interface Properties {
 
 export function Person({ person, onChange }: Properties): VNode {
   const { user, id, email, created_at, role } = person;
+  const address = useLoaded(() => chat.quorate.get("/v1/users/{user}/email", { path: { user } })).value;
   const choice = (Next: (properties: Properties) => VNode, label: string, isDisabled = false) => (
     <button
       type="button"
@@ -34,6 +36,7 @@ export function Person({ person, onChange }: Properties): VNode {
     <Dialog title={person.display_name}>
       <p>
         @{user} · {t.userRoles[role][0]} {email !== undefined && `· ${email}`}
+        {address?.vouched_by && <small> {mailTexts().vouchers[address.vouched_by]}</small>}
         <br />
         <small>{t.accountSince(fullTimeOf(created_at))}</small>
       </p>

@@ -1,10 +1,10 @@
 // What an invite link shows.
 
-import { type InvitePreview, QuorateError } from "@quorate/client";
+import { type InvitePreview, QuorateError, leaveForIssuer } from "@quorate/client";
 import { LoadStatus, fieldValue, useLoaded, useStore } from "@quorate/react/internal";
 import type { VNode } from "preact";
-import { useRef, useState } from "preact/hooks";
-import { device } from "../account/methods.js";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { cameBackTo, device, useMethods } from "../account/methods.js";
 import { SignIn } from "../account/sign-in.js";
 import { mistakeInName, userNameOf } from "../account/user-name.js";
 import { chat, runAction } from "../chat.js";
@@ -23,14 +23,21 @@ function openChat(room?: string): void {
   replace(room === undefined ? { page: "home" } : { page: "room", room });
 }
 
-/** `leave` gets the first room that the link has given, if any. */
-export function JoinView({ link, leave = openChat }: { link: string; leave?: typeof openChat }): VNode {
+interface Properties {
+  link: string;
+  /** Why a sign-in at a login has failed. */
+  notice?: string;
+  /** Gets the first room that the link has given, if any. */
+  leave?: typeof openChat;
+}
+
+export function JoinView({ link, notice = "", leave = openChat }: Properties): VNode {
   // Mail programs may add a full stop or a bracket to a link.
   const token = /^\w*/.exec(link)?.[0] ?? "";
   const loaded = useLoaded(() => links.preview(token));
   const texts = inviteTexts();
   if (loaded.value) {
-    return <Join token={token} invite={loaded.value} leave={leave} />;
+    return <Join link={token} invite={loaded.value} notice={notice} leave={leave} />;
   }
   return codeOf(loaded.error) === "not_found" ? (
     <Card
@@ -51,12 +58,15 @@ export function JoinView({ link, leave = openChat }: { link: string; leave?: typ
   );
 }
 
-function Join({ token, invite, leave }: { token: string; invite: InvitePreview; leave: typeof openChat }): VNode {
+function Join({ link: token, invite, notice, leave }: Required<Properties> & { invite: InvitePreview }): VNode {
   useStore(chat);
   const texts = inviteTexts();
   const [signsIn, setSignsIn] = useState(invite.has_account);
   const [running, setRunning] = useState<"sign-up" | "accept">();
-  const [problem, setProblem] = useState("");
+  const [problem, setProblem] = useState(notice);
+  const methods = useMethods();
+  // Only a token in the address comes back from a login.
+  const issuers = methods && location.hash.includes(token) ? methods.issuers : [];
   /** Whether an earlier request may have made the account. */
   const mayExist = useRef(false);
   const me = running === "sign-up" ? undefined : chat.me;
@@ -81,7 +91,8 @@ function Join({ token, invite, leave }: { token: string; invite: InvitePreview; 
     setRunning(kind);
     work.then(
       () => {
-        leave(invite.rooms.find((name) => chat.room(name)));
+        // The feed may not have reported an accepted room yet.
+        leave(invite.rooms.find((name) => chat.room(name)) ?? (kind === "accept" ? invite.rooms[0] : undefined));
       },
       (error: unknown) => {
         setProblem(refusalOf(error));
@@ -89,6 +100,11 @@ function Join({ token, invite, leave }: { token: string; invite: InvitePreview; 
       },
     );
   };
+  useEffect(() => {
+    if (me && cameBackTo(token)) {
+      run("accept", links.accept(token));
+    }
+  }, [me?.id]);
   const submit = (form: HTMLFormElement) => {
     if (me) {
       run("accept", links.accept(token));
@@ -109,16 +125,28 @@ function Join({ token, invite, leave }: { token: string; invite: InvitePreview; 
     void runAction(() => chat.signOut());
   };
 
-  if (me && (invite.user !== undefined || invite.rooms.length === 0)) {
+  if (me && !running && (invite.user !== undefined || (invite.rooms.length === 0 && !invite.email))) {
     return <SignedIn onStay={cancel} />;
   }
   if (!me && signsIn) {
-    return <SignIn notice={invite.has_account ? texts.hasAccount : ""} />;
+    return <SignIn notice={notice || (invite.has_account ? texts.hasAccount : "")} />;
   }
   // The lengths keep any text within the nodes' limits in bytes.
   return (
     <Card key={me?.id} title={invite.by === undefined ? texts.invited : t.invitedBy(invite.by)} onSubmit={submit}>
-      <p>{me ? texts.joinAs(me.user) : invite.user === undefined ? texts.chooseName : texts.imported}</p>
+      {!me
+        && issuers.map((issuer) => (
+          <button
+            key={issuer.name}
+            class="qr-main"
+            type="button"
+            onClick={() => void runAction(() => leaveForIssuer(issuer))}
+          >
+            {t.signInWith(issuer.label)}
+          </button>
+        ))}
+      {!me && issuers.length > 0 && invite.role === "admin" && <small>{texts.loginDecidesRole}</small>}
+      <p>{me ? texts.joinAs(me.user) : invite.user === undefined ? texts.chooseName : texts.waits}</p>
       {me && invite.email && <p>{texts.meantFor(invite.email)}</p>}
       {invite.rooms.length > 0 && <p>{texts.yourRooms(invite.rooms.join(", "))}</p>}
       {!me && (
@@ -148,7 +176,7 @@ function Join({ token, invite, leave }: { token: string; invite: InvitePreview; 
       <p class="qr-problem" role="alert">
         {problem}
       </p>
-      <button class="qr-main" type="submit" disabled={running !== undefined}>
+      <button class={me || issuers.length === 0 ? "qr-main" : undefined} type="submit" disabled={running !== undefined}>
         {running ? t.connecting : t.join}
       </button>
       {me ? (

@@ -14,6 +14,7 @@ import { parseLink } from "./link.js";
 export interface Fields {
   user: string;
   displayName: string;
+  email: string;
   password: string;
 }
 
@@ -23,7 +24,7 @@ type TokenState = "incomplete" | "unused" | "maybe-used" | "used" | "refused";
 export class FirstAdmin {
   /** The name that `quorate init` gave the account. It still finds the account after a rename. */
   readonly user: string;
-  readonly fields: Fields = { user: "", displayName: "", password: "" };
+  readonly fields: Fields = { user: "", displayName: "", email: "", password: "" };
   readonly isBusy = new Observable(false);
   audience: Audience = "company";
   /** Whether the admin should add a second factor next. It is known once the chat has opened. */
@@ -60,7 +61,7 @@ export class FirstAdmin {
     }
   }
 
-  async #create({ user, displayName, password }: Fields): Promise<void> {
+  async #create({ user, displayName, email, password }: Fields): Promise<void> {
     // A separate client does the rename, so that the chat and its stored session start with the final name.
     const client = new Quorate({ nodes, random: () => 0 });
     if (this.tokenState !== "used") {
@@ -76,7 +77,11 @@ export class FirstAdmin {
     }
     this.#settle("used");
     try {
-      const body = { user: userNameOf(user), display_name: displayName.trim() || null };
+      const body = {
+        user: userNameOf(user),
+        display_name: displayName.trim() || null,
+        email: email.trim() || undefined,
+      };
       await client.patch("/v1/users/{user}", { path: { user: this.user }, body });
       // Where admins already need a second factor, this session may not change the policy.
       const { required } = await client.security.factors();

@@ -82,6 +82,13 @@ function Form({ admin }: { admin: FirstAdmin }): VNode {
       </label>
       <div>
         <label>
+          {texts.email}
+          <input {...field("email")} type="email" maxLength={254} autocomplete="email" aria-describedby="email-hint" />
+        </label>
+        <small id="email-hint">{texts.emailPurpose}</small>
+      </div>
+      <div>
+        <label>
           {t.password}
           <input
             {...field("password")}

@@ -263,7 +263,7 @@ pub(crate) fn follow_login<V: View>(
     Ok(())
 }
 
-/// Takes a login's word back. Call it when the user loses an identity: whoever had it must not reset the password by
+/// Takes a login's word back. Call it when the user loses an identity: its holder must not reset the password by
 /// mail. The next sign-in at a remaining login confirms the address again.
 pub(crate) fn forget_login<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let (row, before) = (context.read().user(user)?, mailbox(&context.read(), user)?);
