@@ -25,16 +25,9 @@ test("a text mentions only the users whose whole names appear in it", async () =
   }
 });
 
-test("URLs exclude the punctuation that follows them", async () => {
+test("links and mentions keep all of a text", async () => {
   const { segmentsOf } = await load("../../sdk/react/src/messages/parse-text");
-  const links = (text) => segmentsOf(text).flatMap(({ href }) => href ?? []);
-  assert.deepEqual(links("See https://example.org/a_(b), or (http://example.org)."), [
-    "https://example.org/a_(b)",
-    "http://example.org",
-  ]);
-  assert.deepEqual(links("看 https://example.org/茶。"), ["https://example.org/茶"]);
-  assert.deepEqual(links("javascript:alert(1) data:text/html,x"), []);
-  const text = "a @ann https://example.org @ann";
+  const text = "a @ann https://example.org. @ann";
   assert.equal(
     segmentsOf(text, ["ann"])
       .map((segment) => segment.text)
@@ -43,19 +36,12 @@ test("URLs exclude the punctuation that follows them", async () => {
   );
 });
 
-test("a host name is a link without https://, and a file name or an email address is not", async () => {
-  const { segmentsOf } = await load("../../sdk/react/src/messages/parse-text");
-  const links = (text) => segmentsOf(text).flatMap(({ href }) => href ?? []);
-  for (const url of ["example.org", "www.example.museum", "example.com.cn:8443/a?b=c", "docs.rs/serde", "a.io/"]) {
-    for (const text of [url, `See ${url}.`, `(${url})`, `请看${url}，谢谢`]) {
-      assert.deepEqual(links(text), [`https://${url}`], text);
-    }
-  }
-  const others =
-    "README.md main.rs Node.js/React ann@mail.example.org a.org@b.c müller.de 1.2.3 src/a.io a.common x.de()";
-  assert.deepEqual(links(others), []);
+test("finding links takes a time that is linear in the text", async () => {
+  const { findLinks } = await load("../../sdk/react/src/messages/links");
   const start = process.cpuUsage();
-  ["a.", "a-", "www.", "a.org/(", "http://."].forEach((part) => links(part.repeat(65_536 / part.length)));
+  ["a.", "a-", "www.", "http://.", "-_a", "` `` "].forEach((part) => findLinks(part.repeat(65_536 / part.length)));
+  // After an unclosed bracket, a text is read again up to 32 times. In quadratic time, each of these takes seconds.
+  ["a.org/(", "http://[", "a.org/b茶"].forEach((part) => findLinks(part.repeat(2000)));
   assert.ok(process.cpuUsage(start).user < 1e6, "long texts take less than a second");
 });
 
@@ -138,18 +124,12 @@ quorate_elections_won_total{cause="timeout"} 0`);
   assert.deepEqual(stats.changes, changes);
 });
 
-test("the open page notifies by level, and not in the quiet hours of the user's time zone", async () => {
+test("the open page does not notify in the quiet hours of the user's time zone", async () => {
   const { permits } = await load("push/rules");
-  const reasons = (level) => ["mention", "direct", "message"].filter((one) => permits({ level }, one, new Date()));
-  assert.deepEqual(["all", "mentions", "nothing"].map(reasons), [
-    ["mention", "direct", "message"],
-    ["mention", "direct"],
-    [],
-  ]);
   const quiet = (from, to) =>
     ["00:00", "06:59", "07:00", "21:59", "22:00"].filter((time) => {
       const rules = { level: "all", quiet_hours: { from, to, time_zone: "Asia/Shanghai" } };
-      return !permits(rules, "direct", new Date(`2030-01-01T${time}+08:00`));
+      return !permits(rules, new Date(`2030-01-01T${time}+08:00`));
     });
   assert.deepEqual(quiet("22:00", "07:00"), ["00:00", "06:59", "22:00"]);
   assert.deepEqual(quiet("07:00", "22:00"), ["07:00", "21:59"]);

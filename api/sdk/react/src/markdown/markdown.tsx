@@ -85,17 +85,17 @@ function render(token: MarkedToken, scope: Scope): ReactNode {
     case "table":
       return renderTable(token, scope);
     case "link":
-      // The parser ends a bare URL only at white space, which Chinese does not use.
-      if (/^(?:http|www\.)/u.test(token.raw) && !scope.isInLink) {
-        return <PlainText text={token.raw} mentions={scope.mentions} />;
-      }
       return renderLink(token, renderAll(token.tokens, { ...scope, isInLink: true }), scope);
     case "image":
       // Loading the picture would give the reader's address to its server, so it becomes a link.
       return renderLink(token, token.text || token.href, scope);
     case "html":
       // A table cell has no other way to break a line.
-      return /^<br\s*\/?>$/iu.test(token.raw) ? <br /> : <span className="qr-source">{token.raw}</span>;
+      return /^<br\s*\/?>$/iu.test(token.raw) ? (
+        <br />
+      ) : (
+        <span className="qr-source">{scope.isInLink ? token.raw : <PlainText text={token.raw} />}</span>
+      );
   }
 }
 

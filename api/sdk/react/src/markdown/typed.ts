@@ -2,6 +2,7 @@
 // means to. All other signs and blanks stay. There are no escapes, entities or HTML.
 
 import { Lexer, type MarkedToken, type Token, Tokenizer } from "marked";
+import { SCHEME } from "../messages/links.js";
 import { FORMULA } from "./formula.js";
 
 const anyOf = (...patterns: RegExp[]) => patterns.map(({ source }) => source).join("|");
@@ -25,8 +26,10 @@ const OUTPUT = new RegExp(
 const INLINE = new RegExp(
   `${OUTPUT.source}|${FORMULA}|${anyOf(
     CODE,
-    /https?:\/\/[!-~]+/u,
-    /(?<![\w\]\\])\[(?<label>[^[\]\n]{1,500})\]\((?<href>(?:https?:\/\/|mailto:)(?:[^\s()]|\([^\s()]*\))+)\)/u,
+    new RegExp(
+      String.raw`(?<![\w\]\\])\[(?<label>[^[\]\n]{1,500})\]\((?<href>(?:${SCHEME}|mailto:)(?:[^\s()]|\([^\s()]*\))+)\)`,
+      "u",
+    ),
     // These may touch Chinese text, but not a Latin word, a number or a path.
     /(?<![\w*~\\/)\]])(?<two>\*\*\*?|~~)(?![\s*/\\,]|~(?<=~~))(?<strong>.{1,1000}?)(?<![\s/\\])\k<two>(?![\w*~/])/u,
     /(?<![^\s(（，。：])(?<one>\*|_(?!\w*[/\\]))(?![\s*_./\\,)])(?<em>.{1,500}?)(?<![\s*_/\\])\k<one>(?=[.,;:!?)]{0,3}(?:\s|$)|[，。！？）])/u,

@@ -6,9 +6,10 @@ export const hasLinkPreview = ({ attributes }: StoredMessage): boolean => typeof
 
 /** The preview of a message's link. Its picture is part of the node's answer, so the site is not contacted. */
 export function LinkPreview({ room, message }: { room: Room; message: StoredMessage }): ReactNode {
-  const { seq, attributes, text } = message;
-  const { value } = useLoaded(() => room.linkPreviews(seq), [room, seq, attributes?.link_preview]);
-  const preview = value?.find(({ url }) => text?.includes(url));
+  const [{ seq }, rev] = [message, message.attributes?.link_preview];
+  const { value } = useLoaded(async () => ({ rev, all: await room.linkPreviews(seq) }), [room, seq, rev]);
+  // After an edit, the earlier link's preview is still loaded for a moment.
+  const preview = value?.rev === rev ? value?.all[0] : undefined;
   const host = preview && hostOf(preview.url);
   return (
     preview

@@ -1,6 +1,7 @@
 // Finds URLs and mentions in a message's text.
 
 import { withoutInvisible } from "../ui/bidi.js";
+import { type Link, findLinks, findLinksAlsoInCode, replaceLinks } from "./links.js";
 
 export interface Segment {
   readonly text: string;
@@ -8,20 +9,6 @@ export interface Segment {
   readonly isMention?: boolean;
 }
 
-/** Matches the rest of a URL without trailing punctuation. Parentheses are included only in pairs. */
-const REST = /(?:\([^\s()<>"]*\)|[^\s()<>"'，。；！？（）“”])*(?:\([^\s()<>"]*\)|[^\s()<>"'，。；！？（）“”.,;:!?\]])/u
-  .source;
-/** Common top-level domains, without those that also end the names of files or fields, such as `md`, `py` and `id`. */
-const DOMAINS = "com|org|net|edu|gov|io|dev|ai|co|eu|cn|hk|tw|jp|kr|de|uk|fr|nl|ch|es|se|ru|br|ca|au|us";
-/** Matches a host name with `www.`, with one of those domains, or with a country's domain and a path. */
-const HOST = String.raw`(?:[Ww]ww(?:\.[\w-]+){2,}|(?:[\w-]+\.)+(?:${DOMAINS}|(?!js|ts)[a-z]{2}(?=/\w)))`;
-/** A host name must not be a part of a longer word, a path, an email address or a function call. */
-const BEFORE_HOST = String.raw`(?<![\p{sc=Latin}\p{sc=Cyrillic}\p{sc=Greek}\p{M}\w@./\\-])`;
-const AFTER_HOST = String.raw`(?![\w@(-]|\.\w)`;
-const URL_PATTERN = new RegExp(
-  String.raw`(https?://)${REST}|${BEFORE_HOST}${HOST}${AFTER_HOST}(?::\d+)?(?:[/?#]${REST}|/)?`,
-  "gu",
-);
 /** A new `@ben.smith` does not mention ben. A stored message that does mention ben still marks `@ben.Thanks`. */
 const MORE_OF_NAME = /^[.-]?[\p{Script=Latin}\p{N}_]/u;
 const MORE_OF_WORD = /^-?[\p{Script=Latin}\p{N}_]/u;
@@ -31,13 +18,9 @@ export function segmentsOf(text: string, mentions: readonly string[] | "room" = 
   const names = mentions === "room" ? ["room"] : mentions;
   const segments: Segment[] = [];
   let end = 0;
-  for (const match of text.matchAll(URL_PATTERN)) {
-    const [url, scheme] = match;
-    segments.push(...withMentions(text.slice(end, match.index), names), {
-      text: url,
-      href: scheme ? url : `https://${url}`,
-    });
-    end = match.index + url.length;
+  for (const { start, ...link } of findLinks(text)) {
+    segments.push(...withMentions(text.slice(end, start), names), link);
+    end = start + link.text.length;
   }
   return [...segments, ...withMentions(text.slice(end), names)];
 }
@@ -48,9 +31,9 @@ export function segmentsOf(text: string, mentions: readonly string[] | "room" = 
  */
 export function hiddenHostOf(text: string, href: string): string | undefined {
   const host = URL.canParse(href) ? new URL(href).hostname : "";
-  const isOther = ({ href: shown }: Segment) =>
-    shown !== undefined && bare(/\/\/([^/?#]*?)(?::\d+)?(?:[/?#]|$)/u.exec(shown)?.[1] ?? "") !== bare(host);
-  return host !== "" && segmentsOf(withoutInvisible(text)).some(isOther) ? host : undefined;
+  const isOther = ({ href: shown }: Link) =>
+    bare(/\/\/([^/?#]*?)(?::\d+)?(?:[/?#]|$)/u.exec(shown)?.[1] ?? "") !== bare(host);
+  return host !== "" && findLinksAlsoInCode(withoutInvisible(text)).some(isOther) ? host : undefined;
 }
 
 function bare(host: string): string {
@@ -85,7 +68,7 @@ export function unknownMentionsIn(text: string, names: readonly string[]): reado
 }
 
 function withoutUrls(text: string): string {
-  return text.replace(URL_PATTERN, " ");
+  return replaceLinks(text, () => " ");
 }
 
 /**
