@@ -11,12 +11,11 @@ const DELIMITERS: [u8; 4] = [b'|', b',', b';', b'\t'];
 /// Further columns are not read. Outlook's contacts have about a hundred.
 const COLUMNS_MAX: usize = 256;
 /// How headings of a column with addresses begin, without blanks and hyphens.
-const MAIL_HEADINGS: [&str; 14] = [
+const MAIL_HEADINGS: [&str; 13] = [
     "email",
     "mail",
     "primaryemail",
     "workemail",
-    "userprincipalname",
     "adresseemail",
     "courriel",
     "correo",
@@ -70,7 +69,7 @@ pub(super) fn read(text: &str, column: Option<&str>) -> Result<Option<List>, Str
     Ok(Some(List { entries, columns }))
 }
 
-pub(super) fn is_mail_heading(cell: &str) -> bool {
+fn is_mail_heading(cell: &str) -> bool {
     let letters: String = cell
         .to_lowercase()
         .chars()
@@ -122,7 +121,7 @@ fn headings(text: &str, delimiter: u8) -> Option<Row> {
         let fits = |head: &Row| head.cells.len() > 1 && head.cells.len() >= row.cells.len();
         let named = above
             .iter()
-            .rposition(|head| head.cells.len() > 1 && names_column(head));
+            .rposition(|head| (head.cells.len() > 1 || is_mail_heading(&head.cells[0])) && names_column(head));
         let is_full = |head: &Row| columns.iter().all(|at| !head.cells[*at].is_empty());
         let index = named.or_else(|| {
             above
@@ -193,7 +192,8 @@ fn entries(row: &Row, column: usize, names: &[usize]) -> Vec<Entry> {
         }];
     }
     // In `ann lee@example.org`, the first word is no name.
-    if cell.matches('@').count() == 1 && cell.contains(' ') && !cell.contains(['<', '(', '[', '"', ':']) {
+    if cell.matches('@').count() == 1 && cell.contains(' ') && !cell.contains(['<', '(', '[', '"', ':', ',', ';', '\t'])
+    {
         return vec![Entry::address(line, &name, cell)];
     }
     // Google's contacts join the addresses of one person like this.

@@ -33,6 +33,8 @@ fn a_list_gives_the_same_addresses_however_it_was_typed_or_saved() {
         "Ann\tLee\t{A}\nBen\tO'Neil\t{B}\nUte\t\t{C}\n",
         "E-mail\n{A}\n{B}\n{C}\n",
         "sep=;\nStaff, 2027;;\n;;\nName;Team;E-Mail\nAnn;1,5;{A}\n;;\nBen;2;\"{B}\"\nUte;3; {C} \n",
+        "userPrincipalName,mail\na@t.example,{A}\nb@t.example,{B}\nc@t.example,{C}\n",
+        "Emails:\nAnn Lee, {A}\n{B}, {C}\n",
         "姓名,邮箱\n安,{A}\n本,{B}\n乌特,{C}\n",
         "Kuka,Osoite\nAnn,{A}\nBen,{B}\nUte,{C}\n",
         "Manager email,Email\nboss@example.org,{A}\n,{B}\nManager email,Email\nboss@example.org,{C}\n",
@@ -100,6 +102,10 @@ fn what_is_no_address_is_reported_with_its_line_and_cause() {
         (
             b"a\0@\0b\0",
             "this is not plain text: save it as \"CSV UTF-8\", or copy the addresses",
+        ),
+        (
+            b"Email\nben roy@a.test",
+            "[line 2: ben roy@a.test: the address has a blank before the @]",
         ),
         (b"root@localhost", "root@localhost"),
     ] {

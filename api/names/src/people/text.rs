@@ -13,7 +13,6 @@ pub(super) fn entries(text: &str) -> Vec<Entry> {
         let rest = lines.next_if(|(_, next)| next.trim_start().starts_with('<') && !line.trim_end().ends_with('>'));
         match rest {
             Some((_, rest)) => entries.extend(of_line(number, &format!("{line} {rest}"))),
-            None if entries.is_empty() && super::table::is_mail_heading(line) => {}
             None => entries.extend(of_line(number, line)),
         }
     }

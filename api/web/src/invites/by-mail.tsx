@@ -87,7 +87,7 @@ export function ByMail({ terms, waiting, onChange }: Properties): VNode {
       setInput(input);
     }
   };
-  /** Returns the entries that got no invitation, one on each line. */
+  /** Returns the addresses that got no invitation, one on each line. */
   const send = async (reading: Promise<RecipientList>, given: typeof terms) => {
     stopPreview.current();
     setIsBusy(true);
@@ -105,7 +105,8 @@ export function ByMail({ terms, waiting, onChange }: Properties): VNode {
           break;
         }
       }
-      const left = list.entries.filter(({ email = "" }) => refusals.get(email) !== "");
+      // What is no address stays out. Read again without its table, it could give somebody else's.
+      const left = list.entries.filter(({ email }) => email !== undefined && refusals.get(email) !== "");
       return left.map(({ text }) => text).join("\n");
     } finally {
       setIsBusy(false);
