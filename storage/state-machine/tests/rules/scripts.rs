@@ -119,6 +119,7 @@ scripts! {
     pins
     policy
     posting
+    preview_links
     quotas
     reaction_removal
     reactions
