@@ -9,7 +9,9 @@ import { build } from "esbuild";
 const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 const { outputFiles } = await build({
   stdin: {
-    contents: ["markdown.tsx", "html-view.tsx", "html.ts"].map((name) => `export * from "./${name}";`).join(""),
+    contents: ["markdown.tsx", "html-view.tsx", "html.ts", "../messages/plain-text.tsx"]
+      .map((name) => `export * from "./${name}";`)
+      .join(""),
     resolveDir: at("../../../sdk/react/src/markdown"),
   },
   absWorkingDir: at("../.."),
@@ -21,12 +23,15 @@ const { outputFiles } = await build({
   write: false,
 });
 const bundle = Buffer.from(`${outputFiles[0].text}//# sourceURL=markup-bundle.js`);
-const { Html, Markdown, parseHtml, textOfHtml } = await import(
+const { Html, Markdown, PlainText, parseHtml, textOfHtml } = await import(
   `data:text/javascript;base64,${bundle.toString("base64")}`
 );
 
 /** The nodes' test reads the same cases. Each has its dialects, a text, and its HTML or `null` if it stays as it is. */
 const cases = JSON.parse(await readFile(at("../../../service/src/markdown/cases.json"), "utf8"));
+
+/** The nodes' test reads these too. Each case has a text, and then the addresses of its links. */
+const links = JSON.parse(await readFile(at("../../../service/src/markdown/links.json"), "utf8"));
 
 /** Writes elements as `name attributes{content}`. */
 function outline(node) {
@@ -35,17 +40,17 @@ function outline(node) {
   }
   const { children, className, href, start, code, language, reason } = node.props;
   const name = node.type.name ?? node.type;
+  if (name === "PlainText") {
+    return outline(PlainText(node.props));
+  }
   if (name === "br") {
     return "\n";
   }
-  if (
-    ["div", "span"].includes(name)
-    || (typeof node.type === "function" && !/CodeBlock|Link|Spoiler|PlainText/.test(name))
-  ) {
+  if (["div", "span"].includes(name) || (typeof node.type === "function" && !/CodeBlock|Link|Spoiler/.test(name))) {
     return outline(children);
   }
   const head = [name, className, href, start, language, reason].filter(Boolean).join(" ");
-  return name === "PlainText" ? outline(node.props.text) : `${head}{${code ?? outline(children)}}`;
+  return `${head}{${code ?? outline(children)}}`;
 }
 
 const show = (Component, props) => outline(Component.type(props));
@@ -54,10 +59,42 @@ const showHtml = (html) => show(Html, { html, max: Infinity, text: "the body" })
 test("Markdown looks like the HTML that Matrix clients get for it", () => {
   for (const [dialects, text, html] of cases) {
     for (const dialect of dialects.split(" ")) {
-      const [shown, expected] = [show(Markdown, { text, dialect }), html === null ? text : showHtml(html)];
+      const [shown, expected] = [
+        show(Markdown, { text, dialect }),
+        html === null ? outline(PlainText({ text })) : showHtml(html),
+      ];
       assert.equal(shown, shown === expected ? expected : `p{${expected}}`, `${dialect}: ${text}`);
     }
   }
+});
+
+/** Returns the addresses of the web links that a reader sees. */
+function addressesIn(node) {
+  if (!node?.type) {
+    return Array.isArray(node) ? node.flatMap(addressesIn) : [];
+  }
+  const { children, href, reason } = node.props;
+  if (href !== undefined || reason !== undefined) {
+    return /^http/i.test(href) ? [href] : [];
+  }
+  return addressesIn(node.type === PlainText ? PlainText(node.props) : children);
+}
+
+test("links lead where they do for the nodes", () => {
+  const views = {
+    plain: (text) => PlainText({ text }),
+    typed: (text) => Markdown.type({ text, dialect: "typed" }),
+    github: (text) => Markdown.type({ text, dialect: "github" }),
+    html: (html) => Html.type({ html, max: Infinity, text: "" }),
+  };
+  const wrong = links.flatMap(({ formats, cases }) =>
+    cases.flatMap(([text, ...expected]) =>
+      formats
+        .map((format) => ({ format, text, found: addressesIn(views[format](text)) }))
+        .filter(({ found }) => found.join(" ") !== expected.join(" ")),
+    ),
+  );
+  assert.deepEqual(wrong, []);
 });
 
 test("the HTML of Matrix clients makes only known elements", () => {
