@@ -1,5 +1,6 @@
 //! Routes to send one message or a batch, and to read one message or a page of history.
 
+pub(crate) mod concerns;
 pub(crate) mod scheduled;
 
 use axum::response::Response;

@@ -2,7 +2,6 @@
 
 mod calls;
 mod checks;
-mod concerns;
 mod edits;
 mod files;
 mod members;
@@ -52,7 +51,7 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = receipts::routes(table);
     table = user_feed::routes(table);
     table = notifications::routes(table);
-    table = concerns::routes(table);
+    table = messages::concerns::routes(table);
     table = notification_preferences::routes(table);
     table = phones::routes(table);
     table = stream::routes(table);

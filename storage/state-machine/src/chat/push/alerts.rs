@@ -11,6 +11,8 @@ use crate::engine::prelude::*;
 
 /// The number of a user's alerts that are kept. A further one replaces the oldest.
 const ALERTS_MAX: usize = 64;
+/// A new alert also removes those that are this old. Until then, a digest may be waiting for the end of a pause.
+const KEPT_MS: u64 = 30 * 24 * 3_600_000;
 /// In this time, one inviter notifies a user of this many rooms, and of each room once. Further invitations are silent.
 const INVITER_PERIOD_MS: u64 = 24 * 3_600_000;
 const INVITER_ROOMS_MAX: usize = 5;
@@ -63,6 +65,7 @@ pub(crate) fn raise<V: View>(
     if rooms.len() >= INVITER_ROOMS_MAX || rooms.contains(&room) {
         return Ok(());
     }
+    alerts.retain(|it| elapsed_ms.saturating_sub(it.elapsed_ms) < KEPT_MS);
     alerts.drain(..alerts.len().saturating_sub(ALERTS_MAX - 1));
     alerts.push(Alert {
         cause,

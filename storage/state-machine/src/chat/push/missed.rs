@@ -149,23 +149,23 @@ struct Digest<'a> {
 impl Digest<'_> {
     /// Adds the newest alerts, and of each room only one of a kind.
     fn add_alerts(&mut self, read: &Read<'_>) -> Result<(), Fatal> {
-        let (person, mut told) = (&self.person, Vec::new());
+        let (person, mut listed) = (&self.person, Vec::new());
         for alert in alerts::of_user(read, person.user)?.iter().rev() {
-            if alert.rev <= self.after || told.len() >= PER_ROOM_MAX {
+            if alert.rev <= self.after || listed.len() >= PER_ROOM_MAX {
                 break;
             }
             *self.checks += 1;
-            let news = person.news_of_alert(read, alert)?;
-            let Some(news) = news.filter(|news| !told.contains(&(alert.room, news.concern))) else {
+            let pending = person.pending_alert(read, alert)?;
+            let Some(pending) = pending.filter(|pending| !listed.contains(&(alert.room, pending.concern))) else {
                 continue;
             };
-            told.push((alert.room, news.concern));
+            listed.push((alert.room, pending.concern));
             let room = alert.room(read, person.user, &person.name)?;
             self.found.push(Missed {
                 room: room.map(|row| row.name).unwrap_or_default(),
                 seq: NO_MESSAGE,
                 thread: None,
-                sent_at_ms: news.at_ms,
+                sent_at_ms: pending.at_ms,
                 content: alert.content(read, person.user)?,
             });
         }
@@ -187,16 +187,16 @@ impl Digest<'_> {
             // Even for a user who wants all messages, a digest has only those of the level `Mentions`.
             if let Some(said) = LiveMessage::find(read, &room, seq)?
                 && (said.call.is_none() || said.is_missed_call())
-                && let Some(news) = self.person.news(read, &room, &said)?
-                && news.concern.is_wanted_at(NotifyLevel::Mentions)
-                && news.rev > self.after
+                && let Some(pending) = self.person.pending(read, &room, &said)?
+                && pending.concern.is_wanted_at(NotifyLevel::Mentions)
+                && pending.rev > self.after
             {
                 self.found.push(Missed {
                     room: room.row.name.clone(),
                     seq,
                     thread: said.row.thread.0,
                     sent_at_ms: said.row.sent_at_ms,
-                    content: said.content(read, id, user, news.concern)?,
+                    content: said.content(read, id, user, pending.concern)?,
                 });
             }
         }

@@ -4,7 +4,7 @@ use super::alerts::{self, Alert, NO_MESSAGE};
 use super::content::Content;
 use super::devices::Endpoints;
 use super::live::{LiveMessage, Room};
-use super::rule::{Concern, News, Read, Recipient};
+use super::rule::{Concern, Pending, Read, Recipient};
 use super::{Due, PushCursor, QuietHours, Target, check_root};
 use crate::accounts::devices::Channel;
 use crate::chat::files;
@@ -96,10 +96,10 @@ impl TypedQuery for GetNotices<'_> {
     }
 }
 
-/// News for a user who has a device for it.
+/// What is pending for a user who has a device for it.
 pub(super) struct Push {
     person: Recipient,
-    news: News,
+    pending: Pending,
     endpoints: Endpoints,
 }
 
@@ -107,7 +107,7 @@ impl Push {
     fn find(
         read: &Read<'_>,
         PushCursor { rev, seq, user }: PushCursor,
-        ask: impl FnOnce(&Recipient) -> Result<Option<News>, Fatal>,
+        ask: impl FnOnce(&Recipient) -> Result<Option<Pending>, Fatal>,
     ) -> Result<Option<Self>, Fatal> {
         let endpoints = Endpoints::matching(read, user, rev, |device| seq != NO_MESSAGE || device.all_events.0)?;
         if endpoints.targets.is_empty() {
@@ -118,10 +118,10 @@ impl Push {
         };
         // Skip what happened before the user last changed the level. Otherwise a new level could trigger notifications
         // that the old one suppressed.
-        let news = ask(&person)?.filter(|news| news.level_rev <= rev && !person.has_paused(news));
-        Ok(news.map(|news| Self {
+        let pending = ask(&person)?.filter(|pending| pending.level_rev <= rev && !person.has_paused(pending));
+        Ok(pending.map(|pending| Self {
             person,
-            news,
+            pending,
             endpoints,
         }))
     }
@@ -140,7 +140,7 @@ impl Push {
             reason: Reason::Direct,
             is_ringing: false,
             is_missed: false,
-            sent_at_ms: self.news.at_ms,
+            sent_at_ms: self.pending.at_ms,
             quiet_hours: self.person.settings.settings.quiet_hours,
             targets: self.endpoints.targets,
             at_least_once: self.endpoints.at_least_once,
@@ -160,13 +160,13 @@ pub(super) fn push_of_message(
     if said.edit_that_mentions(mark.user) != said.edits.has_edit(mark.rev).then_some(mark.rev) {
         return Ok(None);
     }
-    Push::find(read, mark, |person| person.news(read, room, said))
+    Push::find(read, mark, |person| person.pending(read, room, said))
 }
 
 pub(super) fn push_of_alert(read: &Read<'_>, alert: &Alert, user: UserId) -> Result<Option<Push>, Fatal> {
     let (rev, seq) = (alert.rev, NO_MESSAGE);
     Push::find(read, PushCursor { rev, seq, user }, |person| {
-        person.news_of_alert(read, alert)
+        person.pending_alert(read, alert)
     })
 }
 
@@ -180,7 +180,7 @@ fn notice_of_message(
     let Some(push) = push_of_message(read, room, said, due.mark)? else {
         return Ok(None);
     };
-    let (user, concern) = (due.mark.user, push.news.concern);
+    let (user, concern) = (due.mark.user, push.pending.concern);
     let content = said.content(read, room.id, user, concern)?;
     Ok(Some(Notification {
         thread: said.row.thread.0,

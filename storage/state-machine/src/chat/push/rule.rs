@@ -1,6 +1,6 @@
 //! The one rule that says whether something concerns a person, and why.
 //!
-//! [`concern`] gives the reason. [`Recipient::news`] also applies the person's level and what they have read. Pushes,
+//! [`concern`] gives the reason. [`Recipient::pending`] also applies the person's level and what they have read. Pushes,
 //! digests, the list of mentions and [`GetConcern`] all ask here. They only choose the candidates and the moment.
 //! Matrix's push rules decide for Matrix pushers.
 
@@ -97,7 +97,9 @@ pub(crate) fn concern<V: View + ?Sized>(
         },
         Happening::Alert(alert) => match alert.cause {
             Cause::Invitation { by } => {
-                (invitations::admits(read, alert.room, user)? && is_from_another(by)?).then_some(Concern::Invitation)
+                // A deleted room keeps its invitations while it can come back.
+                let is_open = read.has_room(alert.room)? && invitations::admits(read, alert.room, user)?;
+                (is_open && is_from_another(by)?).then_some(Concern::Invitation)
             }
             Cause::FailedScheduled { written } => {
                 let is_left = scheduled::of_user(read, user)?
@@ -133,7 +135,7 @@ pub(super) struct Recipient {
 
 /// Something that a person wants to hear of, and has not seen.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct News {
+pub(super) struct Pending {
     pub(super) concern: Concern,
     /// The revision since which it concerns the person.
     pub(super) rev: Revision,
@@ -164,7 +166,7 @@ impl Recipient {
         member.and_then(levels::of_room).unwrap_or(self.settings.settings.level)
     }
 
-    pub(super) fn news(&self, read: &Read<'_>, room: &Room, said: &LiveMessage) -> Result<Option<News>, Fatal> {
+    pub(super) fn pending(&self, read: &Read<'_>, room: &Room, said: &LiveMessage) -> Result<Option<Pending>, Fatal> {
         let user = self.user;
         let Some(member) = read.member(room.id, user, &self.name)? else {
             return Ok(None);
@@ -180,7 +182,7 @@ impl Recipient {
                 Concern::Call => may_answer(read, room, said, user)?,
                 _ => is_unread(read, room, said, &member)?,
             };
-        Ok(is_new.then(|| News {
+        Ok(is_new.then(|| Pending {
             concern,
             rev,
             at_ms: said.row.edited_at_ms.unwrap_or_default().max(said.row.sent_at_ms),
@@ -188,12 +190,12 @@ impl Recipient {
         }))
     }
 
-    /// Like [`Self::news`], without a message. No room's level applies.
-    pub(super) fn news_of_alert(&self, read: &Read<'_>, alert: &Alert) -> Result<Option<News>, Fatal> {
+    /// Like [`Self::pending`], without a message. No room's level applies.
+    pub(super) fn pending_alert(&self, read: &Read<'_>, alert: &Alert) -> Result<Option<Pending>, Fatal> {
         let concern = concern(read, self.user, Happening::Alert(alert))?;
         Ok(concern
             .filter(|it| it.is_wanted_at(self.level(None)))
-            .map(|concern| News {
+            .map(|concern| Pending {
                 concern,
                 rev: alert.rev,
                 at_ms: alert.wall_ms,
@@ -202,8 +204,8 @@ impl Recipient {
     }
 
     /// Returns whether a pause drops the push. It also does if it began before the push was sent.
-    pub(super) fn has_paused(&self, news: &News) -> bool {
-        self.preferences.is_paused_at(news.at_ms)
+    pub(super) fn has_paused(&self, pending: &Pending) -> bool {
+        self.preferences.is_paused_at(pending.at_ms)
     }
 }
 
@@ -286,11 +288,11 @@ impl TypedQuery for GetConcern {
             && let Some(room) = Room::find(read, found.room)?
             && let Some(said) = LiveMessage::find(read, &room, self.seq)?
         {
-            let news = person.news(read, &room, &said)?.filter(|it| !person.has_paused(it));
+            let pending = person.pending(read, &room, &said)?.filter(|it| !person.has_paused(it));
             let concern = concern(read, who.id, Happening::Message(&room, &said, &person.keywords))?;
             return Ok(Judgement {
                 concern,
-                notifying_rev: news.map(|it| it.rev),
+                notifying_rev: pending.map(|it| it.rev),
                 quiet_hours: person.settings.settings.quiet_hours,
             });
         }

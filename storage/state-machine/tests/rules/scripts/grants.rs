@@ -15,7 +15,8 @@ pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) 
         "digest-texts" => {
             let answered = world.query(caller, GetMissed(UserId(word(part).parse().unwrap())));
             show::answer(&answered, |(missed, _)| {
-                let texts = missed.iter().map(|it| match &it.content.body.text {
+                let messages = missed.iter().filter(|it| it.seq.0 > 0);
+                let texts = messages.map(|it| match &it.content.body.text {
                     Text::Plain(text) => text.as_str(),
                     _ => "",
                 });

@@ -12,7 +12,7 @@ use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
 use crate::routes::Table;
 
-pub(super) fn routes(table: Table) -> Table {
+pub(crate) fn routes(table: Table) -> Table {
     table.add(
         Operation::new(wire::GET_MESSAGE_CONCERN, "Show whether a message notifies the caller").description(
             "A user with an open feed gets no push notifications. Their client can ask this before it shows its own.",
