@@ -5,7 +5,9 @@ mod at_least_once;
 mod browser;
 pub(crate) mod phones;
 mod services;
+mod smtp;
 mod stand_ins;
+mod table;
 
 use std::sync::Arc;
 

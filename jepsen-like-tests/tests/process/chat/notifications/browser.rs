@@ -67,6 +67,11 @@ impl Browser {
         self.requests.lock().unwrap().iter().map(text).collect()
     }
 
+    pub(super) fn notifications(&self) -> Vec<Value> {
+        let requests = self.requests.lock().unwrap();
+        requests.iter().map(|request| self.decrypt(request.body())).collect()
+    }
+
     fn check_sender(&self, authorization: &str) {
         let bytes = |text: &str| BASE64.decode(text).unwrap();
         let (token, key) = authorization

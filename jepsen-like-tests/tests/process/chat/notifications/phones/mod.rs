@@ -116,6 +116,11 @@ impl Setup {
         eventually(&sample, WAIT_LIMIT, is_reached).await.unwrap();
     }
 
+    /// Returns what Apple has accepted for a device.
+    pub(super) fn iphone(&self, device: &str) -> Vec<Value> {
+        received(&self.apple, device).into_iter().map(|it| it.body).collect()
+    }
+
     fn refused(&self) -> Vec<String> {
         [&self.apple, &self.google]
             .map(|service| service.state().refused.clone())
