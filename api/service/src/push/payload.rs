@@ -35,7 +35,7 @@ pub(super) fn without_text(notice: &Notification) -> wire::Notification {
         text: String::new(),
         title: None,
         file: None,
-        ..with_content(notice, &notice.content.clone().without_text().without_place())
+        ..with_content(notice, &notice.content.clone().without_text().without_label())
     }
 }
 

@@ -1,7 +1,7 @@
 //! Shows a message, a call or an invitation to a person, for phones, browsers, web hooks and mails.
 //!
-//! Start at [`show`]. `words` drops the signs of formatting, `line` keeps hostile text harmless, and `catalogue` has our
-//! own words in each language.
+//! Start at [`show`]. `words` drops the signs of formatting, `line` keeps hostile text harmless, and `catalogue` has
+//! our own words in each language.
 
 pub(crate) mod catalogue;
 pub(crate) mod line;
@@ -10,7 +10,7 @@ mod tests;
 mod words;
 
 use quorate_client::wire::ShownNotification;
-use quorate_state_machine::chat::push::content::{Body, Content, Event, Place, Text};
+use quorate_state_machine::chat::push::content::{Body, Content, Event, RoomLabel, Text};
 
 use self::catalogue::{CATALOGUE, Language};
 use self::line::{isolated, line, name_of};
@@ -21,31 +21,31 @@ const TITLE_CHARS_MAX: usize = 100;
 /// characters.
 pub(crate) fn show(content: &Content, chars_max: usize) -> ShownNotification {
     let (own, language) = (&CATALOGUE.notifications, Language::of(content.language.as_deref()));
-    let (sender, place) = (name_of(&content.sender), title_of(&content.place, language));
-    let (title, sender, text) = match (content.event, &content.place) {
-        (Event::Invitation, Place::Named(_)) => {
+    let (sender, label) = (name_of(&content.sender), title_of(&content.label, language));
+    let (title, sender, text) = match (content.event, &content.label) {
+        (Event::Invitation, RoomLabel::Named(_)) => {
             let text = own.invites_to_room.fill(language, &[("sender", &isolated(&sender))]);
-            (place, None, text)
+            (label, None, text)
         }
         (Event::Invitation, _) => {
             let text = own.invites_to_chat.fill(language, &[("sender", &isolated(&sender))]);
             (sender, None, text)
         }
-        (Event::FailedScheduled, _) => (place, None, own.failed_scheduled.get(language)),
+        (Event::FailedScheduled, _) => (label, None, own.failed_scheduled.get(language)),
         (Event::Reminder, _) => (own.reminder.get(language), None, text_of(content, language, chars_max)),
-        (_, Place::Direct(_) | Place::Unnamed) => (sender, None, text_of(content, language, chars_max)),
-        _ => (place, Some(sender), text_of(content, language, chars_max)),
+        (_, RoomLabel::Direct(_) | RoomLabel::Unnamed) => (sender, None, text_of(content, language, chars_max)),
+        _ => (label, Some(sender), text_of(content, language, chars_max)),
     };
     ShownNotification::new(title, sender, text)
 }
 
-fn title_of(place: &Place, language: Language) -> String {
+fn title_of(label: &RoomLabel, language: Language) -> String {
     let own = &CATALOGUE.notifications;
-    let title = match place {
-        Place::Named(name) => name.clone(),
-        Place::Direct(peer) => name_of(peer),
-        Place::Notes => own.notes.get(language),
-        Place::People(people, further) => {
+    let title = match label {
+        RoomLabel::Named(name) => name.clone(),
+        RoomLabel::Direct(peer) => name_of(peer),
+        RoomLabel::Notes => own.notes.get(language),
+        RoomLabel::People(people, further) => {
             let names = people.iter().map(name_of).collect::<Vec<_>>().join(", ");
             match further {
                 0 => names,
@@ -54,7 +54,7 @@ fn title_of(place: &Place, language: Language) -> String {
                     .fill(language, &[("names", &names), ("count", &further.to_string())]),
             }
         }
-        Place::Unnamed => String::new(),
+        RoomLabel::Unnamed => String::new(),
     };
     let title = Some(line(&title, TITLE_CHARS_MAX)).filter(|it| !it.is_empty());
     title.unwrap_or_else(|| own.unnamed_room.get(language))

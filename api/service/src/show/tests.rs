@@ -14,22 +14,22 @@ fn ada() -> Person {
     person("u-1", "Ada Lovelace")
 }
 
-fn content(event: Event, place: Place, text: Text) -> Content {
+fn content(event: Event, label: RoomLabel, text: Text) -> Content {
     let (mentioned, files) = (vec![ada()], Vec::new());
     Content {
         event,
         sender: ada(),
-        place,
+        label,
         body: Arc::new(Body { text, mentioned, files }),
         language: None,
     }
 }
 
 fn message(text: Text) -> Content {
-    content(Event::Message, Place::Named("Tea".to_owned()), text)
+    content(Event::Message, RoomLabel::Named("Tea".to_owned()), text)
 }
 
-fn shown(content: &Content) -> String {
+fn outline(content: &Content) -> String {
     let it = show(content, 200);
     format!("{} | {} | {}", it.title, it.sender.unwrap_or_default(), it.text)
 }
@@ -53,8 +53,8 @@ fn a_text_has_the_same_words_as_in_the_lists_of_the_page() {
 
 #[test]
 fn each_event_is_shown_in_the_readers_language() {
-    let (tea, direct) = (|| Place::Named("Tea".to_owned()), || Place::Direct(ada()));
-    let group = Place::People(vec![ada(), person("ben", "\u{200b}\u{2800}")], 2);
+    let (tea, direct) = (|| RoomLabel::Named("Tea".to_owned()), || RoomLabel::Direct(ada()));
+    let group = RoomLabel::People(vec![ada(), person("ben", "\u{200b}\u{2800}")], 2);
     let hi = || Text::Plain("Hi".to_owned());
     let call = |is_missed| Text::Call {
         is_video: true,
@@ -65,19 +65,19 @@ fn each_event_is_shown_in_the_readers_language() {
         (Event::Message, tea(), hi(), "Tea | Ada Lovelace | Hi", "Tea | Ada Lovelace | Hi"),
         (Event::Message, group, hi(), "Ada Lovelace, ben +2 | Ada Lovelace | Hi", "Ada Lovelace, ben +2 | Ada Lovelace | Hi"),
         (Event::Message, direct(), Text::Encrypted, "Ada Lovelace |  | Encrypted message", "Ada Lovelace |  | 加密消息"),
-        (Event::Message, Place::Unnamed, Text::Absent, "Ada Lovelace |  | New message", "Ada Lovelace |  | 新消息"),
+        (Event::Message, RoomLabel::Unnamed, Text::Absent, "Ada Lovelace |  | New message", "Ada Lovelace |  | 新消息"),
         (Event::RingingCall, direct(), call(false), "Ada Lovelace |  | Incoming video call", "Ada Lovelace |  | 邀请你视频通话"),
         (Event::MissedCall, direct(), call(true), "Ada Lovelace |  | Missed video call", "Ada Lovelace |  | 未接视频通话"),
         (Event::Invitation, tea(), Text::Absent, "Tea |  | Ada Lovelace invites you to join", "Tea |  | Ada Lovelace 邀请你加入"),
         (Event::Invitation, direct(), Text::Absent, "Ada Lovelace |  | Ada Lovelace invites you to a chat", "Ada Lovelace |  | Ada Lovelace 邀请你聊天"),
-        (Event::Reminder, Place::Notes, hi(), "Reminder |  | Hi", "提醒 |  | Hi"),
-        (Event::FailedScheduled, Place::Unnamed, Text::Absent, "Chat |  | Your scheduled message was not sent", "聊天 |  | 你的定时消息未能发送"),
+        (Event::Reminder, RoomLabel::Notes, hi(), "Reminder |  | Hi", "提醒 |  | Hi"),
+        (Event::FailedScheduled, RoomLabel::Unnamed, Text::Absent, "Chat |  | Your scheduled message was not sent", "聊天 |  | 你的定时消息未能发送"),
     ];
-    for (event, place, text, english, chinese) in table {
-        let mut content = content(event, place, text);
+    for (event, label, text, english, chinese) in table {
+        let mut content = content(event, label, text);
         for (language, expected) in [(None, english), (Some("pt-BR"), english), (Some("ZH-Hans"), chinese)] {
             content.language = language.map(str::to_owned);
-            assert_eq!(shown(&content), expected);
+            assert_eq!(outline(&content), expected);
         }
     }
 }
@@ -86,8 +86,8 @@ fn each_event_is_shown_in_the_readers_language() {
 fn files_stand_in_for_a_missing_text_unless_it_is_left_out() {
     let mut content = message(Text::Plain(" \n".to_owned()));
     Arc::make_mut(&mut content.body).files = vec!["a\u{202e}gpj.exe".to_owned(), String::new()];
-    assert_eq!(shown(&content), "Tea | Ada Lovelace | agpj.exe, File");
-    assert_eq!(shown(&content.without_text()), "Tea | Ada Lovelace | New message");
+    assert_eq!(outline(&content), "Tea | Ada Lovelace | agpj.exe, File");
+    assert_eq!(outline(&content.without_text()), "Tea | Ada Lovelace | New message");
 }
 
 #[test]
@@ -101,12 +101,16 @@ fn a_text_is_cut_after_its_signs_are_gone() {
 
 #[test]
 fn hostile_names_stay_text() {
-    let mut content = content(Event::Invitation, Place::Named("a\nb\u{202e}".to_owned()), Text::Absent);
+    let mut content = content(
+        Event::Invitation,
+        RoomLabel::Named("a\nb\u{202e}".to_owned()),
+        Text::Absent,
+    );
     content.sender = person("eve", &format!("{{sender}}\r\n\u{2067}e{}", "\u{301}".repeat(50)));
     let name = format!("{{sender}} e{}", "\u{301}".repeat(8));
-    assert_eq!(shown(&content), format!("a b |  | {name} invites you to join"));
+    assert_eq!(outline(&content), format!("a b |  | {name} invites you to join"));
     content.sender = person("dan", "דן");
-    assert_eq!(shown(&content), "a b |  | \u{2068}דן\u{2069} invites you to join");
+    assert_eq!(outline(&content), "a b |  | \u{2068}דן\u{2069} invites you to join");
 }
 
 #[test]

@@ -30,7 +30,7 @@ pub struct Content {
     pub event: Event,
     /// The inviter for an invitation, and the reader for a reminder or a failed scheduled message.
     pub sender: Person,
-    pub place: Place,
+    pub label: RoomLabel,
     pub body: Arc<Body>,
     /// The reader's language, as a tag such as `zh-CN`.
     pub language: Option<String>,
@@ -54,7 +54,7 @@ pub struct Person {
 
 /// What the reader calls a room.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Place {
+pub enum RoomLabel {
     /// The title, or else a name that a person has chosen.
     Named(String),
     /// A direct chat of either API, with the other person.
@@ -103,8 +103,8 @@ impl Content {
         body: Arc<Body>,
     ) -> Result<Self, Fatal> {
         let sender = Person::find(read, message.sender)?.unwrap_or_else(|| Person::named(&message.sender_name));
-        let place = Place::for_member(read, reader, room)?;
-        Self::new(read, reader, event, sender, place, body)
+        let label = RoomLabel::for_member(read, reader, room)?;
+        Self::new(read, reader, event, sender, label, body)
     }
 
     /// The invited user learns no other member than the inviter.
@@ -120,22 +120,22 @@ impl Content {
             .flatten()
             .unwrap_or_else(|| Person::named(&invitation.by));
         let row = read.room(room)?;
-        let place = match chosen_name(read, room, &row)? {
-            Some(name) => Place::Named(name),
-            None if is_direct(read, &row)? => Place::Direct(sender.clone()),
-            None => Place::Unnamed,
+        let label = match chosen_name(read, room, &row)? {
+            Some(name) => RoomLabel::Named(name),
+            None if is_direct(read, &row)? => RoomLabel::Direct(sender.clone()),
+            None => RoomLabel::Unnamed,
         };
-        Self::new(read, reader, Event::Invitation, sender, place, Arc::default())
+        Self::new(read, reader, Event::Invitation, sender, label, Arc::default())
     }
 
     /// The room may be deleted, and the reader may have left it.
     pub(crate) fn of_failed_scheduled(read: &Read<'_>, reader: UserId, room: RoomId) -> Result<Self, Fatal> {
         let sender = Person::find(read, reader)?.unwrap_or_else(|| Person::named(""));
-        let place = match read.has_room(room)? && read.member(room, reader, &sender.user)?.is_some() {
-            true => Place::for_member(read, reader, room)?,
-            false => Place::Unnamed,
+        let label = match read.has_room(room)? && read.member(room, reader, &sender.user)?.is_some() {
+            true => RoomLabel::for_member(read, reader, room)?,
+            false => RoomLabel::Unnamed,
         };
-        Self::new(read, reader, Event::FailedScheduled, sender, place, Arc::default())
+        Self::new(read, reader, Event::FailedScheduled, sender, label, Arc::default())
     }
 
     /// Leaves out the text and the names of the files.
@@ -147,9 +147,9 @@ impl Content {
     }
 
     /// Leaves out the room's title and its members.
-    pub fn without_place(mut self) -> Self {
-        if matches!(self.place, Place::Named(_) | Place::People(..)) {
-            self.place = Place::Unnamed;
+    pub fn without_label(mut self) -> Self {
+        if matches!(self.label, RoomLabel::Named(_) | RoomLabel::People(..)) {
+            self.label = RoomLabel::Unnamed;
         }
         self
     }
@@ -159,13 +159,13 @@ impl Content {
         reader: UserId,
         event: Event,
         sender: Person,
-        place: Place,
+        label: RoomLabel,
         body: Arc<Body>,
     ) -> Result<Self, Fatal> {
         Ok(Self {
             event,
             sender,
-            place,
+            label,
             body,
             language: preferences::of(read, reader)?.language,
         })
@@ -242,7 +242,7 @@ impl Person {
     }
 }
 
-impl Place {
+impl RoomLabel {
     fn for_member(read: &Read<'_>, reader: UserId, room: RoomId) -> Result<Self, Fatal> {
         let row = read.room(room)?;
         let own_ids = [reader.0.to_string(), reader.0.to_string()];
