@@ -124,7 +124,7 @@ mod tests {
             ("> @room closed\n\nthe lab too, @ben?", "", false, &["@ben:x"][..]),
             ("> <@ann:x> @room closed\nthe lab too?", "", false, &[]),
             ("type `@room`\n```\n@ann\n```", "", false, &[]),
-            ("> closed\n\n@room see", "", true, &[]),
+            ("> closed\n\n@room see", "", true, &["@room:x"]),
             (
                 "@room Ann @ben",
                 "<BLOCKQUOTE>@room <code>a</code> PILL</BLOCKQUOTE>@ben",
@@ -137,7 +137,12 @@ mod tests {
                 false,
                 &["@ann:x"],
             ),
-            ("closed @room", "<blockquote>closed</blockquote><p>@room</p>", true, &[]),
+            (
+                "closed @room",
+                "<blockquote>closed</blockquote><p>@room</p>",
+                true,
+                &["@room:x"],
+            ),
             ("Ann @room", "<blockquote>PILL @room", false, &[]),
         ] {
             let content = json!({ "body": body, "formatted_body": html.replace("PILL", pill) });
