@@ -100,7 +100,7 @@ impl Entry {
         let mut entry = Self {
             line,
             name: String::new(),
-            text: if email.is_ok() { text.to_owned() } else { shown(text) },
+            text: if email.is_ok() { text.to_owned() } else { shorten(text) },
             email,
         };
         entry.rename(name);
@@ -110,13 +110,13 @@ impl Entry {
     /// Ignores a name that is not in UTF-8. An invitation does not need it.
     fn rename(&mut self, name: &str) {
         if !name.contains(char::REPLACEMENT_CHARACTER) && !name.contains("=?") {
-            self.name = shown(name);
+            self.name = shorten(name);
         }
     }
 }
 
 /// Returns a short text on one line.
-fn shown(text: &str) -> String {
+fn shorten(text: &str) -> String {
     let words: Vec<_> = text.split_whitespace().take(SHOWN_CHARS_MAX).collect();
     let line = words.join(" ");
     match line.char_indices().nth(SHOWN_CHARS_MAX) {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use csv::{ReaderBuilder, StringRecord};
 
-use super::{Entry, List, PIECES_MAX, shown, text};
+use super::{Entry, List, PIECES_MAX, shorten, text};
 
 /// Of two that give equally many columns, the later one is taken.
 const DELIMITERS: [u8; 4] = [b'|', b',', b';', b'\t'];
@@ -41,7 +41,7 @@ pub(super) fn read(text: &str, column: Option<&str>) -> Result<Option<List>, Str
     let rows: Vec<_> = rows(text, delimiter).filter(|row| row.line > head.line).collect();
     check_quotes(text, &rows)?;
     let heading = |index: usize| match head.cells.get(index).filter(|cell| !cell.is_empty()) {
-        Some(cell) => shown(cell),
+        Some(cell) => shorten(cell),
         None => (index + 1).to_string(),
     };
     let mut columns = address_columns(&rows);
@@ -181,7 +181,7 @@ fn entries(row: &Row, column: usize, names: &[usize]) -> Vec<Entry> {
     let name: Vec<_> = names.iter().filter_map(|index| row.cells.get(*index)).collect();
     let (line, name, cell) = (
         row.line,
-        shown(&name.join(" ")),
+        shorten(&name.join(" ")),
         row.cells.get(column).unwrap_or_default(),
     );
     if !cell.contains('@') {

@@ -205,13 +205,22 @@ pub(crate) fn added_for<V: View + ?Sized>(read: &Reader<'_, V>, address: &str) -
     };
     let row = read.user(user)?;
     let is_plain = row.role.0 == UserRole::User && row.may_act() && row.standing.0.closed.is_none();
-    // An import's mark has rules of its own, and an app's back end opens sessions without a way to sign in.
+    // An import's mark has rules of its own.
     let waits = is_plain
         && mailbox(read, user)?.awaits_owner.0
         && read.row(at::Imported { user })?.is_none()
         && sessions::rows_of(read, user)?.is_empty()
         && !imported::can_sign_in(read, user, &row)?;
     Ok(waits.then_some(user))
+}
+
+/// Notes that an account gets a session or a key. Somebody uses it then, so no invitation may open it afterwards.
+pub(crate) fn note_use<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    let mut own = mailbox(&context.read(), user)?;
+    if std::mem::take(&mut own.awaits_owner.0) {
+        context.put_invisible(at::Mailbox { user }, &own);
+    }
+    Ok(())
 }
 
 /// Handles the address that a trusted login has verified at a sign-in. `doubt` is that about the user's identity.
@@ -267,7 +276,8 @@ pub(crate) fn follow_login<V: View>(
 /// mail. The next sign-in at a remaining login confirms the address again.
 pub(crate) fn forget_login<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let (row, before) = (context.read().user(user)?, mailbox(&context.read(), user)?);
-    let is_by_login = matches!(before.confirmer.0, Some(Confirmer::Login | Confirmer::OnlyLogin));
+    let is_by_login = matches!(before.confirmer.0, Some(Confirmer::Login | Confirmer::OnlyLogin))
+        || voucher(&context.read(), user, &row)? == Some(Voucher::Login);
     if context.version < VOUCHERS || (!is_by_login && before.login_address.0.is_none()) {
         return Ok(());
     }
@@ -287,8 +297,12 @@ pub(crate) fn forget_login<V: View>(context: &mut Context<'_, V>, user: UserId) 
 /// Handles a caller who accepts an invitation that was mailed to `address`. Returns whether that is their address now.
 ///
 /// Anybody can pass a link to their own mailbox on, and would then get the caller's texts and resets. So it confirms
-/// only the address that the account has, or gives one to an account that a login has made just now.
-pub(crate) fn accept_invited<V: View>(context: &mut Context<'_, V>, address: &str) -> Result<bool, Fatal> {
+/// only the address that the account has. An admin's also gives one to an account that a login has made just now.
+pub(crate) fn accept_invited<V: View>(
+    context: &mut Context<'_, V>,
+    maker: &AuthenticatedCaller,
+    address: &str,
+) -> Result<bool, Fatal> {
     const NEW_ACCOUNT_MS: u64 = 60 * 60 * 1000;
     let (read, user) = (context.read(), context.caller.id);
     if context.version < VOUCHERS {
@@ -298,7 +312,8 @@ pub(crate) fn accept_invited<V: View>(context: &mut Context<'_, V>, address: &st
         return Ok(owner == user);
     }
     let row = read.user(user)?;
-    let is_new = row.email.is_none()
+    let is_new = maker.is_admin()
+        && row.email.is_none()
         && context.wall_ms.saturating_sub(row.created_at_ms) < NEW_ACCOUNT_MS
         && account::has_only_logins(&read, user, &row)?
         && holders(&read, address)?.is_empty();

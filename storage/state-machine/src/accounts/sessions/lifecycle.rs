@@ -5,6 +5,7 @@ use super::refresh;
 use crate::accounts::bot_keys::USER_KEYS_MAX;
 use crate::accounts::grants::{self, Grant, GrantedSessionRow};
 use crate::accounts::in_person::{Doubt, SessionDoubts};
+use crate::accounts::mail::vouching;
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::row::{SessionRow, UserSessionRow};
 use crate::accounts::{devices, suspensions};
@@ -157,6 +158,7 @@ pub(crate) fn begin<V: View>(
     if let Some(admin) = session.grantor.0 {
         context.put(at::GrantedSession { admin, began }, &GrantedSessionRow { user });
     }
+    vouching::note_use(context, user)?;
     context.put(at::Session { token }, &session);
     context.put(at::UserSession { user, began }, &UserSessionRow { token });
     context.touch(Touched::Session { user });

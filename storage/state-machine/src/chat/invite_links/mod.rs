@@ -330,7 +330,7 @@ fn in_group<V: View + ?Sized>(read: &Reader<'_, V>, group: &KeyGroup) -> Result<
     })
 }
 
-/// Refuses unless the maker may invite people with this role, and such people may have a password.
+/// Refuses unless the maker may invite people with this role, and such people can get a way to sign in.
 fn check_role<V: View + ?Sized>(
     read: &Reader<'_, V>,
     maker: &AuthenticatedCaller,
@@ -342,7 +342,14 @@ fn check_role<V: View + ?Sized>(
     if role == InviteRole::Admin {
         return PrivilegedAction::GiveRoles.only_if(maker.is_admin());
     }
-    Restriction::Password.unless(policy::rights_of(read, UserRole::User, role == InviteRole::Guest)?.passwords)
+    let is_guest = role == InviteRole::Guest;
+    let has_way = may_use_login(read, is_guest)? || policy::rights_of(read, UserRole::User, is_guest)?.passwords;
+    Restriction::Password.unless(has_way)
+}
+
+/// Returns whether an invited person can come in by the company's login, and so needs no password.
+fn may_use_login<V: View + ?Sized>(read: &Reader<'_, V>, is_guest: bool) -> Result<bool, Fatal> {
+    Ok(!is_guest && read.version()? >= VOUCHERS)
 }
 
 /// Refuses unless the maker may add members to the room, or the invited person could join it without help.

@@ -236,7 +236,7 @@ impl Rules for AcceptInviteLink {
             }
         }
         let is_addressee = match link.row.address() {
-            Some(address) => vouching::accept_invited(context, address)?,
+            Some(address) => vouching::accept_invited(context, &link.maker, address)?,
             None => false,
         };
         if is_addressee {

@@ -41,7 +41,9 @@ pub(super) fn addressee<V: View + ?Sized>(
     if let Some(user) = waiting {
         let account = read.user(user)?;
         let fits_role = role != InviteRole::Guest || account.is_guest.0;
-        let opens = maker.is_admin() && fits_role && split_fatal(enforce::check_password(read, &account))?.is_ok();
+        let has_way = super::may_use_login(read, account.is_guest.0)?
+            || split_fatal(enforce::check_password(read, &account))?.is_ok();
+        let opens = maker.is_admin() && fits_role && has_way;
         return Ok(if opens {
             Addressee::Waiting(user)
         } else {

@@ -196,6 +196,7 @@ fn what_an_address_may_do_depends_on_who_has_vouched_for_it() {
         (format!("{ADDED}; update-user ann password_hash=-"), unasked),
         (format!("{ADDED}; update-user ann role=admin"), unasked),
         (format!("{ADDED}; open-session ann 1"), unasked),
+        (format!("{ADDED}; open-session ann 1; @!1 sign-out"), unasked),
         (format!("{ADDED}; make-bot ann"), "admin signs-in"),
         (format!("{ADDED}; {INVITE}; sign up"), owner),
         (format!("{ADDED}; {INVITE}; log in from the invitation"), owner),
@@ -220,6 +221,10 @@ fn what_an_address_may_do_depends_on_who_has_vouched_for_it() {
         // Somebody else may have passed these invitations on.
         (format!("login idp ann 1; two hours pass; {INVITE}; accept"), "none"),
         (format!("create-user ann password_hash=hash; {INVITE}; accept"), "none"),
+        (
+            format!("create-user eve; SetInvitePolicy true 0 0; @eve {INVITE}; login idp ann 1; accept"),
+            "none",
+        ),
         // Verified by a login.
         (LOGIN.to_owned(), login),
         (format!("{ADDED}; link ann idp ann; {LOGIN}"), login),
@@ -237,6 +242,10 @@ fn what_an_address_may_do_depends_on_who_has_vouched_for_it() {
         (old(with_password), unasked),
         (old(IMPORTED), "import signs-in no-twin invitation-opens"),
         (old(&linked), login),
+        (
+            format!("{}; unlink ann idp ann", old(&linked)),
+            "import signs-in no-twin invitation-refused",
+        ),
         (old(&format!("{IMPORTED}; {INVITE}; sign up")), owner),
     ] {
         assert_eq!(effects(&steps), expected, "{steps}");
@@ -300,6 +309,16 @@ fn only_the_invitation_of_a_present_admin_opens_an_account() {
                 );
             }
         }
+    }
+}
+
+#[test]
+fn where_passwords_are_off_an_invitation_opens_an_account_only_by_a_login() {
+    for account in [ADDED, IMPORTED] {
+        let mut cluster = Cluster::after(&format!("set-policy passwords=false; {account}; {INVITE}"));
+        assert_eq!(cluster.step("sign up"), Err(Code::Forbidden));
+        cluster.run("log in from the invitation");
+        assert_eq!(cluster.address("ann"), "ann@a.test owner");
     }
 }
 

@@ -239,6 +239,7 @@ fn update_policy(part: &mut Part) -> UpdatePolicy {
     update.users.invitations_per_day = part.number("invitations").map(Some);
     update.users.messages_per_minute = part.number("messages").map(Some);
     update.users.bytes_per_day = part.number("bytes").map(Some);
+    update.users.passwords = part.take("passwords").map(|it| it == "true");
     update.admin_second_factor = part.take("admin_second_factor").map(|_| true);
     update.guest_issuers = part.take("guest_issuer").map(|issuer| vec![issuer]);
     update
