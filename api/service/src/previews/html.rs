@@ -17,11 +17,29 @@ pub(super) struct Page {
     pub(super) plain: Summary,
     pub(super) oembed: Option<Url>,
     pub(super) refresh: Option<Url>,
-    /// Whether `refresh` is the page itself.
-    pub(super) reloads: bool,
+}
+
+/// How well a page describes a link, from worst to best.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Worth {
+    Nothing,
+    Title,
+    /// It has oEmbed data, or a card that takes the page's title.
+    PartOfCard,
+    Card,
 }
 
 impl Page {
+    pub(super) fn worth(&self) -> Worth {
+        match (&self.card.title, &self.plain.title) {
+            (Some(_), _) => Worth::Card,
+            _ if self.oembed.is_some() => Worth::PartOfCard,
+            (_, Some(_)) if self.card.description.is_some() => Worth::PartOfCard,
+            (_, Some(_)) => Worth::Title,
+            (None, None) => Worth::Nothing,
+        }
+    }
+
     pub(super) fn read(body: &[u8], content_type: &str, url: &Url) -> Self {
         let mut tags = read_tags(&String::from_utf8_lossy(body));
         let encoding = encoding_of(body, content_type, &tags);
@@ -46,7 +64,6 @@ impl Page {
         Self {
             refresh: refresh("<refresh>").or_else(|| refresh("<noscript>").filter(leads_on)),
             oembed: link("<oembed>"),
-            reloads: false,
             card,
             plain,
         }

@@ -1,5 +1,6 @@
 //! Previews of links. [`Fetcher`] makes one for any protocol, and [`leader`] adds them to new messages.
 
+mod budget;
 mod cookies;
 mod html;
 pub mod leader;
@@ -26,7 +27,7 @@ use reqwest::Url;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use self::html::Page;
+use self::html::{Page, Worth};
 use self::summary::Summary;
 use self::visit::{Download, Visit, Wanted};
 use crate::admission::background;
@@ -117,7 +118,7 @@ impl Fetcher {
     /// Prefers the page's card to its oEmbed data, and that to its title, which may be the same for a whole site.
     async fn summarize(&self, visit: &mut Visit<'_>, url: Url) -> Result<Summary, String> {
         let deadline = Instant::now() + TIME_MAX;
-        let page = self.last_page(visit, url, deadline).await?;
+        let page = self.best_page(visit, url, deadline).await?;
         let is_complete = page.card.title.is_some() && page.card.picture.is_some();
         let oembed = match page.oembed.filter(|_| !is_complete) {
             Some(url) => timeout_at(deadline, self.oembed(visit, url)).await.ok().flatten(),
@@ -127,28 +128,28 @@ impl Fetcher {
         Ok(page.card.or(oembed).or(page.plain).or(author))
     }
 
-    /// Follows the redirects in pages. If one fails, a page that has a card or only reloads stands for itself.
-    async fn last_page(&self, visit: &mut Visit<'_>, mut url: Url, deadline: Instant) -> Result<Page, String> {
-        let (mut bytes_left, mut earlier) = (PAGE_BYTES_MAX, None);
+    /// Follows the redirects in pages. One may fail or lead to a login, so this returns the last of the best pages.
+    async fn best_page(&self, visit: &mut Visit<'_>, mut url: Url, deadline: Instant) -> Result<Page, String> {
+        let (mut bytes_left, mut best) = (PAGE_BYTES_MAX, Page::default());
         let why = loop {
             let mut page = match timeout_at(deadline, self.page(visit, url, &mut bytes_left)).await {
                 Ok(Ok(page)) => page,
                 Ok(Err(why)) => break why,
                 Err(_) => break "the site is too slow".to_owned(),
             };
-            let Some(next) = page.refresh.take() else {
-                let is_empty = page.card.title.is_none() && page.plain.title.is_none() && page.oembed.is_none();
-                return Ok(earlier.filter(|_| is_empty).unwrap_or(page));
+            let next = page.refresh.take();
+            if page.worth() >= best.worth() {
+                best = page;
+            }
+            let Some(next) = next else {
+                return Ok(best);
             };
             url = next;
-            if page.card.title.is_some() || (page.reloads && page.plain.title.is_some()) {
-                earlier = Some(page);
-            }
             if let Err(why) = visit.count_redirect() {
                 break why;
             }
         };
-        earlier.ok_or(why)
+        (best.worth() > Worth::Nothing).then_some(best).ok_or(why)
     }
 
     async fn page(&self, visit: &mut Visit<'_>, url: Url, bytes_left: &mut usize) -> Result<Page, String> {
@@ -196,14 +197,13 @@ fn page_of(download: Download) -> Option<Page> {
     let in_header = in_header.filter(leads_on);
     let mut page = Page::default();
     if content_type.starts_with("image/") {
-        page.card = Summary::of_picture(url.clone());
+        page.plain = Summary::of_picture(url.clone());
     } else if content_type.contains("html") {
         page = Page::read(&download.body, content_type, url);
     } else if in_header.is_none() {
         return None;
     }
     page.refresh = in_header.or(page.refresh.filter(leads_on));
-    page.reloads = page.refresh.as_ref() == Some(url);
     Some(page)
 }
 

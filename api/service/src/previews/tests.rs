@@ -67,7 +67,7 @@ fn gzipped(body: impl AsRef<[u8]>) -> Answer {
 }
 
 fn refresh_to(address: &str) -> String {
-    format!("<title>Wait</title><meta http-equiv=Refresh content='0;URL={address}'>")
+    format!("<meta http-equiv=Refresh content='0;URL={address}'>")
 }
 
 fn oembed_at(address: &str) -> String {
@@ -110,6 +110,70 @@ async fn redirects_of_all_kinds_share_one_bound_and_the_cookies_of_one_fetch() {
         site.fetch(&fetcher, "/one-more").await.unwrap_err(),
         "too many redirects"
     );
+}
+
+#[tokio::test]
+async fn a_redirect_in_a_page_never_makes_the_preview_worse() {
+    // The path lists the pages that lead to each other.
+    let site = Site::start("127.0.0.1", |path, _| {
+        let (name, rest) = path[1..].split_once('/').unwrap_or((&path[1..], ""));
+        let head = match name {
+            "zip" => return answer(200, &[("content-type", "application/zip")], "PK"),
+            "png" => return answer(200, &[("content-type", "image/png")], png()),
+            "gone" => return answer(404, &[], ""),
+            "data" => return page(r#"{"title":"data"}"#),
+            "card" | "other" => format!("<meta property=og:title content={name}>"),
+            "part" => "<title>part</title><meta property=og:description content=a>".to_owned(),
+            "video" => oembed_at("/data"),
+            "empty" => String::new(),
+            _ => format!("<title>{name}</title>"),
+        };
+        match rest {
+            "" => page(head),
+            _ => page(format!("{head}<meta http-equiv=refresh content='5;url=/{rest}'>")),
+        }
+    });
+    let (site, fetcher) = (site.await, fetcher());
+    for (path, title) in [
+        ("/card/login", "card"),
+        ("/card/wait/login", "card"),
+        ("/card/png", "card"),
+        ("/card/other", "other"),
+        ("/part/login", "part"),
+        ("/video/login", "data"),
+        ("/wait/card", "card"),
+        ("/wait/tea", "tea"),
+        ("/wait/png", "png"),
+        ("/tea/zip", "tea"),
+        ("/tea/gone", "tea"),
+        ("/tea/empty", "tea"),
+        ("/wait/tea/empty/zip", "tea"),
+    ] {
+        assert_eq!(site.fetch(&fetcher, path).await.unwrap().title, title, "{path}");
+    }
+}
+
+#[tokio::test]
+async fn redirects_share_the_budget_for_unpacking_and_the_picture_has_its_own() {
+    // This uses up more than half of a budget.
+    let costly = |body: &[u8]| {
+        let (status, headers, packed) = gzipped(body);
+        let empty = gzipped("").2;
+        (
+            status,
+            headers,
+            [empty.repeat((150 << 10) / empty.len()), packed].concat(),
+        )
+    };
+    let site = Site::start("127.0.0.1", move |path, _| match path {
+        "/once" => costly(b"<title>Tea</title><meta property=og:image content=p>"),
+        "/p" => costly(&png()),
+        _ => costly(refresh_to("/once").as_bytes()),
+    });
+    let (site, fetcher) = (site.await, fetcher());
+    assert!(site.fetch(&fetcher, "/once").await.unwrap().jpeg.is_some());
+    assert!(site.fetch(&fetcher, "/twice").await.is_err());
+    assert_eq!(site.paths(), "/twice /once");
 }
 
 #[tokio::test]

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use reqwest::Url;
 use tokio::sync::Semaphore;
 
+use super::budget::Budget;
 use super::cookies::Jar;
 use super::{decode, unpack};
 use crate::outgoing::{Outgoing, SendError};
@@ -18,6 +19,7 @@ pub(super) struct Visit<'a> {
     outgoing: &'a Outgoing,
     jar: Jar,
     redirects: usize,
+    budget: Budget,
 }
 
 /// What a request asks for.
@@ -48,12 +50,16 @@ impl<'a> Visit<'a> {
             outgoing,
             jar: Jar::default(),
             redirects: 0,
+            budget: Budget::default(),
         }
     }
 
-    /// Keeps the cookies, and counts redirects anew.
+    /// Keeps the cookies, and counts redirects and work anew.
     pub(super) fn for_picture(self) -> Self {
-        Self { redirects: 0, ..self }
+        Self {
+            jar: self.jar,
+            ..Self::new(self.outgoing)
+        }
     }
 
     pub(super) fn count_redirect(&mut self) -> Result<(), String> {
@@ -85,7 +91,7 @@ impl<'a> Visit<'a> {
                     content_type: content_type.as_deref().unwrap_or("text/html").to_ascii_lowercase(),
                     refresh: text_of(&head.headers, header::REFRESH),
                     has_new_cookies: self.jar.header_for(&url) != cookies,
-                    body: unpacked(body, &head.headers, wanted).await?,
+                    body: self.unpacked(body, &head.headers, wanted).await?,
                     url,
                 });
             }
@@ -95,18 +101,22 @@ impl<'a> Visit<'a> {
             self.count_redirect()?;
         }
     }
-}
 
-async fn unpacked(body: Vec<u8>, headers: &HeaderMap, wanted: Wanted<'_>) -> Result<Vec<u8>, String> {
-    let all = headers.get_all(header::CONTENT_ENCODING).into_iter();
-    let encodings = all.filter_map(|it| it.to_str().ok()).collect::<Vec<_>>().join(",");
-    if encodings.is_empty() || body.is_empty() {
-        return Ok(body);
+    async fn unpacked(&mut self, body: Vec<u8>, headers: &HeaderMap, wanted: Wanted<'_>) -> Result<Vec<u8>, String> {
+        let all = headers.get_all(header::CONTENT_ENCODING).into_iter();
+        let encodings = all.filter_map(|it| it.to_str().ok()).collect::<Vec<_>>().join(",");
+        if encodings.is_empty() || body.is_empty() {
+            return Ok(body);
+        }
+        let (bytes_max, mut budget) = (wanted.bytes_max, self.budget);
+        let work = move || {
+            let body = unpack::unpack(body, &encodings.to_ascii_lowercase(), bytes_max, &mut budget);
+            (body, budget)
+        };
+        let (body, left) = decode(wanted.decoders, work).await.ok_or("the decoder failed")?;
+        self.budget = left;
+        body.ok_or_else(|| "failed to unpack the response".to_owned())
     }
-    let bytes_max = wanted.bytes_max;
-    let work = move || unpack::unpack(body, &encodings.to_ascii_lowercase(), bytes_max);
-    let body = decode(wanted.decoders, work).await.flatten();
-    body.ok_or_else(|| "failed to unpack the response".to_owned())
 }
 
 fn text_of(headers: &HeaderMap, name: HeaderName) -> Option<String> {

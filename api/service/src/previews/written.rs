@@ -92,7 +92,17 @@ mod tests {
     /// In quadratic time, one of these texts would take minutes.
     #[test]
     fn links_are_found_in_a_long_text() {
-        for part in ["a.", "www.", "a.org/(", "http://[", "a.org/b茶", "-_a", "` `` "] {
+        for part in [
+            "a.",
+            "www.",
+            "a.org/(",
+            "http://[",
+            "a.org/b茶",
+            "-_a",
+            "a.de+",
+            "茶a.de",
+            "` `` ",
+        ] {
             let text = format!("{}\nhttps://a.example/", part.repeat(100_000 / part.len()));
             let last = links::find(&text).last().unwrap();
             assert_eq!(last.text, "https://a.example/", "{part}");
