@@ -7,11 +7,13 @@ import { replaceLinks } from "../messages/links.js";
 export const MASKS = /[\ufdd0-\ufdef]/u;
 const FIRST_MASK = 0xfdd0;
 const SIGNS = "*_~$@/";
+/** The parser would take only the end of such an email address, and leave a start that can look like a host name. */
+const RARE_MAILBOX = /@(?<=(?:\w[!$%&'=^{}]|[\xc0-\u1fff]|\+[^\0-~]{1,32})[\w.+-]{1,64}@)(?<!<\S{1,64}@)/gu;
 
 /** A last slash is masked too, because an emphasis does not end after a path. */
 export function mask(text: string): string {
   const maskOf = (sign: string) => String.fromCharCode(FIRST_MASK + SIGNS.indexOf(sign));
-  return replaceLinks(text, (link) => link.replace(/[*_~$@]|\/$/gu, maskOf));
+  return replaceLinks(text, (link) => link.replace(/[*_~$@]|\/$/gu, maskOf)).replace(RARE_MAILBOX, maskOf);
 }
 
 /** Restores the signs. Also joins the texts that an escape has split, because a link can have escapes. */

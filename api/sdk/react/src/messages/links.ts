@@ -31,7 +31,11 @@ const NAME = /(?:[a-zA-Z\d-]|\.(?=[a-zA-Z\d]))+/uy;
 const HOST =
   /^[Ww]{3}\..+\.|\.(?:com|org|net|edu|gov|io|dev|ai|co|eu|cn|hk|tw|jp|kr|de|uk|fr|nl|ch|es|se|ru|br|ca|au|us)$/u;
 const COUNTRY = /\.(?!js|ts)[a-z]{2}$/u;
-const MORE_OF_WORD = sticky(`[${LETTERS}@(]`);
+const IN_WORD = String.raw`${LETTERS}${UNSPACED}\u0530-\u1dff`;
+const MAILBOX_SIGNS = String.raw`!"$%&'*+\-.=^_{}~`;
+/** More of a word, or of an email address, as in `+news@`. */
+const MORE_OF_WORD = sticky(`[${LETTERS}@(]|[${MAILBOX_SIGNS}][${MAILBOX_SIGNS}${IN_WORD}]{0,63}@`);
+const IN_MAIL_DOMAIN = sticky(`(?<=[${LETTERS}]@[${IN_WORD}]{0,63}).`);
 /** An apostrophe that is not within a word. */
 const QUOTE = new RegExp(`(?<![a-zA-Z])'|'(?![${LETTERS}])`, "u");
 const IS_SCHEME = sticky(SCHEME);
@@ -46,6 +50,9 @@ const STOP = sticky(
     + String.raw`\u2190-\u2bff\u2e00-\u2e7f\u3000-\u3004\u3008-\u3020\ufdd0-\ufdef\ufe00-\ufe6f\ufeff-\uff0f`
     + String.raw`\uff1a-\uff20\uff3b-\uff40\uff5b-\uff65\uffe0-\uffff\u{1f000}-\u{1faff}]`,
 );
+/** These symbols can be in a path as in a word. */
+const LIKE_LETTER =
+  /[\xa1-\xaa\xac\xae-\xb3\xb5\xb9\xba\xbc-\xbf\u2030-\u2034\u2044\u2200-\u2319\u2460-\u24ff\u266d-\u266f\u27c0-\u27e5\u2999-\u2aff]/uy;
 /** These can be within a link, but not at its end. */
 const ONLY_WITHIN = /[\xb7\u2010-\u2013\u2019\u202a-\u202e\u2066-\u2069\u30fb\u200c-\u200d]/uy;
 
@@ -108,7 +115,8 @@ function endOfHost(text: string, start: number, open: ReadonlySet<string>): numb
   const end = start + name.length;
   const isHost = HOST.test(name) || (COUNTRY.test(name) && matchAt(/\/\w/uy, text, end));
   const goesOn = matchAt(MORE_OF_WORD, text, end) || (text[end] === "_" && !open.has("_"));
-  return isHost && !goesOn ? end + matchAt(/:\d+/uy, text, end).length : undefined;
+  const port = matchAt(/:\d+/uy, text, end);
+  return isHost && !goesOn && !matchAt(IN_MAIL_DOMAIN, text, start) ? end + port.length : undefined;
 }
 
 /** Finds the end of a link whose scheme or host name ends at `start`. */
@@ -119,6 +127,7 @@ function endOf(text: string, start: number, around: Surroundings): number {
   let [at, previous, doubtful, isUnspacedName, isTitle] = [start, "/", Infinity, false, false];
   const is = (pattern: RegExp) => matchAt(pattern, text, at) !== "";
 
+  const isInWord = () => (part !== "host" && is(LIKE_LETTER)) || (isTitle && is(/(?<=[/_])[\u2190-\u2bff]/uy));
   const endsBefore = (sign: string): boolean => {
     if (part === "host" && (",;'*|".includes(sign) || text.startsWith("..", at))) {
       return true;
@@ -162,7 +171,7 @@ function endOf(text: string, start: number, around: Surroundings): number {
         break;
       }
       brackets.pop();
-    } else if (isStop(sign) || endsBefore(sign) || (isUnspaced && endsBeforeUnspaced())) {
+    } else if ((isStop(sign) && !isInWord()) || endsBefore(sign) || (isUnspaced && endsBeforeUnspaced())) {
       break;
     }
     part = "?#".includes(sign) ? "query" : sign === "/" && part === "host" ? "path" : part;

@@ -8,7 +8,12 @@ mod end;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use self::end::Surroundings;
+use self::end::{Surroundings, is_unspaced};
+
+/// The signs that can be before the `@` of an email address, without those that go on with a link or end a table's cell.
+const MAILBOX_SIGNS: &str = "!\"$%&'*+-.=^_{}~";
+/// The search for the `@` of an email address ends after this many characters.
+const MAILBOX_CHARS_MAX: usize = 64;
 
 /// Common top-level domains, without those that also end the names of files or fields, such as `md`, `py` and `id`.
 const DOMAINS: [&str; 27] = [
@@ -138,7 +143,25 @@ fn link_at(text: &str, start: usize, open: Emphasis) -> Option<&str> {
         return None;
     }
     let host = host_length(rest, open)?;
-    Some(&rest[..host + end::after_host(&rest[host..], around)])
+    (!ends_within_mail_domain(&text[..start])).then(|| &rest[..host + end::after_host(&rest[host..], around)])
+}
+
+/// Returns whether the text begins like `+news@`.
+fn begins_with_end_of_mailbox(text: &str) -> bool {
+    let is_sign = |c: char| MAILBOX_SIGNS.contains(c);
+    let mut chars = text.chars().take(MAILBOX_CHARS_MAX + 1);
+    chars.next().is_some_and(is_sign) && chars.find(|c| !is_sign(*c) && !is_in_word(*c)) == Some('@')
+}
+
+/// Returns whether the text ends like `ann@商店`.
+fn ends_within_mail_domain(text: &str) -> bool {
+    let mut chars = text.chars().rev().take(MAILBOX_CHARS_MAX + 1);
+    chars.find(|c| !is_in_word(*c)) == Some('@') && chars.next().is_some_and(is_letter)
+}
+
+/// Returns whether this is a digit, or a letter of a common script.
+fn is_in_word(c: char) -> bool {
+    is_letter(c) || is_unspaced(c) || matches!(c, '\u{530}'..='\u{1dff}')
 }
 
 /// Measures a host name and its port. The name has `www.`, one of the [`DOMAINS`], or a country's domain and a path.
@@ -158,7 +181,7 @@ fn host_length(text: &str, open: Emphasis) -> Option<usize> {
     let goes_on = after.starts_with(|c| is_letter(c) || c == '@' || c == '(' || (c == '_' && !open.underscore));
     let digits = after.strip_prefix(':').unwrap_or_default();
     let port = digits.bytes().take_while(u8::is_ascii_digit).count();
-    (is_host && !goes_on).then_some(host.len() + port + usize::from(port > 0))
+    (is_host && !goes_on && !begins_with_end_of_mailbox(after)).then_some(host.len() + port + usize::from(port > 0))
 }
 
 /// Returns whether this is a digit, or a Latin, Greek or Cyrillic letter or its accent.

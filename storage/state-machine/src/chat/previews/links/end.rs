@@ -56,6 +56,9 @@ fn length(text: &str, around: Surroundings) -> usize {
                     |(_, open): &mut (usize, char)| matches!((*open, c), ('(', ')') | ('[', ']') | ('{', '}'));
                 brackets.pop_if(matches).is_none()
             }
+            _ if part != Part::Host && is_written_like_letter(c) => false,
+            // Any symbol can be a word of a title.
+            '\u{2190}'..='\u{2bff}' if is_title && matches!(previous, '/' | '_') => false,
             _ if is_stop(c) || ends_before(rest, previous, part, around) => true,
             _ if !is_unspaced(c) => false,
             _ if is_unspaced_name || !brackets.is_empty() || "/=#_-+".contains(previous) => false,
@@ -156,6 +159,15 @@ fn is_stop(c: char) -> bool {
     is_sign && !is_only_within(c)
 }
 
+/// Returns whether this symbol can be in a path as in a word: `°`, `§`, `²`, `µ`, `£`, `¿`, `′`, `∞`, `⌘`, `①`, `♯`
+/// and their kind. Quotation marks, arrows, bullets and emoji only stand beside words.
+fn is_written_like_letter(c: char) -> bool {
+    matches!(c,
+        '\u{a1}'..='\u{aa}' | '\u{ac}' | '\u{ae}'..='\u{b3}' | '\u{b5}' | '\u{b9}' | '\u{ba}' | '\u{bc}'..='\u{bf}'
+        | '\u{2030}'..='\u{2034}' | '\u{2044}' | '\u{2200}'..='\u{2319}' | '\u{2460}'..='\u{24ff}'
+        | '\u{266d}'..='\u{266f}' | '\u{27c0}'..='\u{27e5}' | '\u{2999}'..='\u{2aff}')
+}
+
 /// Returns whether this can be within a link, but not at its end: a middle dot, a joiner, a short dash, an apostrophe,
 /// or a change of the writing direction.
 fn is_only_within(c: char) -> bool {
@@ -165,7 +177,7 @@ fn is_only_within(c: char) -> bool {
 }
 
 /// Returns whether this is of a script whose words can follow a link without a blank: Thai, Chinese, Japanese or Korean.
-fn is_unspaced(c: char) -> bool {
+pub(super) fn is_unspaced(c: char) -> bool {
     is_hangul(c)
         || matches!(c, '\u{e00}'..='\u{e7f}' | '\u{3040}'..='\u{9fff}' | '\u{ff66}'..='\u{ff9f}' | '\u{20000}'..='\u{3ffff}')
 }
