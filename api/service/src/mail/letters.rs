@@ -11,7 +11,7 @@ use quorate_state_machine::accounts::mail::outbox::{MailRow, Purpose};
 use quorate_state_machine::accounts::mail::server::Server;
 use quorate_state_machine::chat::push::content::{Body, Event};
 use quorate_state_machine::chat::push::mail_reader::{GetMailReader, MailReader};
-use quorate_state_machine::chat::push::missed::Missed;
+use quorate_state_machine::chat::push::missed::{Digest, Missed};
 
 use super::site;
 use crate::Service;
@@ -44,7 +44,7 @@ pub(super) fn write(
     mail: &MailRow,
     (user, reader): (&str, &MailReader),
     token: &str,
-    missed: &[Missed],
+    digest: &Digest,
 ) -> Option<Message> {
     let (own, language) = (&CATALOGUE.mails, Language::of(reader.language.as_deref()));
     let (subject, text, fragment) = match mail.purpose {
@@ -71,13 +71,19 @@ pub(super) fn write(
     let end = end.map(|end| end.strftime("%Y-%m-%d %H:%M UTC").to_string());
     let until = end.map(|end| own.link_ends.fill(language, &[("time", &end)]));
     let base = &server.base_url;
-    let entries = missed.iter().map(|it| entry(base, it, reader.wants_text, language));
+    let entries = digest
+        .entries
+        .iter()
+        .map(|it| entry(base, it, reader.wants_text, language));
+    let rest = digest
+        .is_cut
+        .then(|| own.digest_is_cut.fill(language, &[("link", &format!("{base}/#/"))]));
     let values: [(&str, &str); 4] = [
         // A name must not end the quotation marks around it.
         ("name", &isolated(&name.replace(['"', '“', '”', '＂'], "'"))),
         ("link", &format!("{base}/{fragment}")),
         ("until", &until.unwrap_or_default()),
-        ("entries", &entries.collect::<String>()),
+        ("entries", &entries.chain(rest).collect::<String>()),
     ];
     let mut builder = head(server, &mail.address, subject, language)?;
     if mail.purpose == Purpose::Digest {

@@ -9,7 +9,9 @@ use std::time::Duration;
 use http::{HeaderMap, HeaderValue, header};
 use jiff::Timestamp;
 use quorate_state_machine::chat::push::channels::Channel;
-use quorate_state_machine::chat::push::{ForgetDevice, GetNotices, Notification, OUTBOX_TTL_MS, OutboxEntry, Target};
+use quorate_state_machine::chat::push::{
+    ForgetDevice, Notification, OUTBOX_TTL_MS, OutboxEntry, RefreshNotice, Target,
+};
 use reqwest::Url;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -256,11 +258,10 @@ impl Delivery {
     }
 
     async fn is_still_due(&mut self) -> Result<bool, PushError> {
-        let due = &[self.notice.due];
         if self.read_at.elapsed() >= FRESH_FOR {
             // Use a linearizable read, because this node may have been cut off from the cluster since it claimed the
             // notification.
-            let now = query(&self.push, GetNotices { due }, Level::Linearizable).await?.pop();
+            let now = query(&self.push, RefreshNotice(&self.notice), Level::Linearizable).await?;
             let Some(notice) = now.filter(|notice| notice.targets.contains(&self.target)) else {
                 return Ok(false);
             };

@@ -58,6 +58,7 @@ pub(crate) struct Mails {
     pub(crate) address_changed: Entry,
     pub(crate) digest_subject: Entry,
     pub(crate) digest: Entry,
+    pub(crate) digest_is_cut: Entry,
     pub(crate) message_in_room: Entry,
     pub(crate) direct_message: Entry,
     pub(crate) invitation_heading: Entry,

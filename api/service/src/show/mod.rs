@@ -16,6 +16,8 @@ use self::catalogue::{CATALOGUE, Language};
 use self::line::{isolated, line, name_of};
 
 const TITLE_CHARS_MAX: usize = 100;
+/// No channel shows more of a text.
+const WORDS_CHARS_MAX: usize = 1000;
 
 /// Returns what the reader sees, in their language. Each part is one line, and the text is cut after `chars_max`
 /// characters.
@@ -61,7 +63,15 @@ fn title_of(label: &RoomLabel, language: Language) -> String {
 }
 
 fn text_of(content: &Content, language: Language, chars_max: usize) -> String {
-    let (own, Body { text, mentioned, files }) = (&CATALOGUE.notifications, &*content.body);
+    let (
+        own,
+        Body {
+            text,
+            mentioned,
+            files,
+            memo,
+        },
+    ) = (&CATALOGUE.notifications, &*content.body);
     let is_ringing = content.event == Event::RingingCall;
     let entry = match *text {
         Text::Call { is_video: true, .. } if is_ringing => &own.incoming_video_call,
@@ -80,7 +90,10 @@ fn text_of(content: &Content, language: Language, chars_max: usize) -> String {
                 false => name.clone(),
             };
             let files = files.iter().map(name_of_file).collect::<Vec<_>>().join(", ");
-            let lines = [words::of(text, mentioned), files].map(|it| line(&it, chars_max));
+            let words = memo
+                .words
+                .get_or_init(|| line(&words::of(text, mentioned), WORDS_CHARS_MAX));
+            let lines = [words, &files].map(|it| line(it, chars_max));
             if let Some(found) = lines.into_iter().find(|it| !it.is_empty()) {
                 return found;
             }

@@ -20,7 +20,12 @@ fn content(event: Event, label: RoomLabel, text: Text) -> Content {
         event,
         sender: ada(),
         label,
-        body: Arc::new(Body { text, mentioned, files }),
+        body: Arc::new(Body {
+            text,
+            mentioned,
+            files,
+            ..Body::default()
+        }),
         language: None,
     }
 }
@@ -49,6 +54,15 @@ fn a_text_has_the_same_words_as_in_the_lists_of_the_page() {
             assert_eq!(show(&message(text), 200).text, words, "{format}: {source:?}");
         }
     }
+}
+
+#[test]
+fn the_words_of_a_message_are_made_once_for_all_readers() {
+    let first = message(Text::Markdown("**Tea** for two".to_owned(), Dialect::Typed));
+    let second = first.clone();
+    assert_eq!(show(&first, 3).text, "Tea…");
+    assert_eq!(second.body.memo.words.get().unwrap(), "Tea for two");
+    assert_eq!(show(&second, 200).text, "Tea for two");
 }
 
 #[test]

@@ -48,7 +48,7 @@ pub(crate) use self::due::mark_imported_reply;
 pub use self::due::{Due, DueRange, FindDue, ImportedReplyRow};
 pub use self::key::{GetPushKey, KeepPushKey, PushKey, PushKeyRow};
 pub(crate) use self::live::is_notifiable;
-pub use self::notices::{GetNotices, Notification, Reason};
+pub use self::notices::{GetNotices, Notification, Reason, RefreshNotice};
 pub use self::outbox::{
     ClaimIntoOutbox, ListOutbox, OUTBOX_BATCH_MAX, OUTBOX_TTL_MS, OutboxEntry, OutboxRow, OutboxSizeRow, SettleOutbox,
 };

@@ -19,7 +19,7 @@ use self::trimming::RemovedRoot;
 pub(crate) use self::trimming::trim;
 pub use self::unread::ListUnreadThreads;
 use self::unread::{Progress, unread_mentions_in};
-pub(crate) use self::unread::{followed, has_unread, unread_mentions, unread_replies};
+pub(crate) use self::unread::{counted, followed, has_unread, unread_mentions, unread_replies, unread_replies_in};
 use crate::access::content::ContentReader;
 use crate::access::stays::History;
 use crate::chat::direct::notes;

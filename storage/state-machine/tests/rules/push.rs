@@ -1,12 +1,13 @@
 //! Tests push notifications in quantities that are too large for a script.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use quorate_state_machine::accounts::cleanup::{self, ContinueCleanup};
 use quorate_state_machine::chat::push::badges::FindFallenCounts;
 use quorate_state_machine::chat::push::{
     ClaimDue, ClaimIntoOutbox, DueRange, FindDue, GetNotices, GetNotifications, GetPushKey, ListDevices, ListOutbox,
-    Notification, NotifyLevel, OutboxEntry, PushCursor, SettleOutbox, has_devices,
+    Notification, NotifyLevel, OutboxEntry, PushCursor, RefreshNotice, SettleOutbox, has_devices,
 };
 use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::{Caller, Command, EntryMeta, Revision, SpaceId};
@@ -99,6 +100,20 @@ fn a_phone_notifies_only_its_last_user_however_its_token_is_spelled() {
     assert_eq!(notices.len(), 1);
     assert_eq!(notices[0].user, "u1");
     assert_eq!(notices[0].channels[0].0.url, "phone:ios:ab12");
+}
+
+#[test]
+fn a_text_is_read_again_for_a_device_only_after_a_change() {
+    let world = listening(1, "send tea old");
+    let due = &find(&world).unwrap().due;
+    let first = world.query(Caller::Root, GetNotices { due }).answer.unwrap().remove(0);
+    let again = |world: &World| world.query(Caller::Root, RefreshNotice(&first)).answer.unwrap();
+    let same = again(&world).unwrap();
+    assert!(same == first && Arc::ptr_eq(&same.content.body, &first.content.body));
+    let edited = again(&listening(1, "send tea old\nedit tea 1 new")).unwrap();
+    assert_eq!(edited.text, "new");
+    assert_ne!(edited.content.body, first.content.body);
+    assert_eq!(again(&listening(1, "send tea old\nredact tea 1")), None);
 }
 
 #[test]

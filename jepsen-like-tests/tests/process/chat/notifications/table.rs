@@ -38,6 +38,9 @@ const TABLE: &str = "
     invitation          .bimpx  .bimpx    ....px   ....px    .bimpx         .bimpx  ....p.
     direct-invitation   .bimpx  .bimpx    ....px   ....px    .bimpx         .bimpx  ....p.
     failed-scheduled    .bimp.  .bimp.    ....p.   ....p.    .bimp.         .bimp.  ....p.
+";
+const RINGING: &str = "
+    event               all     mentions  nothing  room-all  room-mentions  muted   paused
     ringing-call        hbi.p.  hbi.p.    ......   hbi.p.    hbi.p.         ......  ......
 ";
 /// The same call, after its caller has hung up.
@@ -82,22 +85,30 @@ const READERS: [&str; 7] = [
 async fn each_event_reaches_the_channels_of_its_level_in_plain_words() {
     let mut world = Box::pin(World::start()).await;
     Box::pin(world.cause_events()).await;
+    world.set_digests(1).await;
+    world.pass_witness("Last").await;
+    Box::pin(world.expect(TABLE)).await;
+    Box::pin(world.check_views()).await;
+
+    // A call rings only for a while, so nothing else is checked during it.
     world
         .ask(SENDER, "POST /v1/rooms/lobby/calls", json!({"peer": "p"}))
         .await;
     let call = world.last_seq("lobby").await;
     world.note_for_all("ringing-call", "lobby", call);
-    world.set_digests(1).await;
-    world.wait_for_witness("Last", "hbimx").await;
-    world.wait_for_witness("oice call", "hbi").await;
-    Box::pin(world.expect(TABLE)).await;
-    Box::pin(world.check_views()).await;
+    world.pass_witness("Rung").await;
+    Box::pin(world.expect(RINGING)).await;
+    for user in ["all", "muted"] {
+        assert_eq!(world.concern(user, "ringing-call").await["concern"], "call");
+    }
 
     let leave = format!("POST /v1/rooms/lobby/calls/{call}/leave");
     world.ask(SENDER, &leave, json!({"peer": "p"})).await;
     world.note_for_all("missed-call", "lobby", call);
-    world.wait_for_witness("Missed voice", "hbim").await;
+    world.pass_witness("Finis").await;
     Box::pin(world.expect(LATER)).await;
+    // Each endpoint has its own queue, so something unwanted may have come after the first witness.
+    Box::pin(world.expect(TABLE)).await;
     world.check_words();
 
     // The digest has only waited for the end of the pause.
@@ -110,8 +121,11 @@ async fn each_event_reaches_the_channels_of_its_level_in_plain_words() {
 
 /// Compares what has arrived with the tables.
 impl World {
-    async fn wait_for_witness(&self, words: &str, channels: &str) {
-        self.wait_for(WITNESS, words, channels).await;
+    /// Sends a message behind all events so far, and waits until it has come through every channel.
+    async fn pass_witness(&self, text: &str) {
+        self.say(&self.rooms[&(WITNESS, "direct")], json!({ "text": text }))
+            .await;
+        self.wait_for(WITNESS, text, "hbimx").await;
     }
 
     async fn is_on_page(&self, user: &str, event: &str) -> bool {
@@ -181,7 +195,6 @@ impl World {
                 ("claimed-direct", json!("message")),
                 ("blocked-mention", Value::Null),
                 ("reminder", json!("reminder")),
-                ("ringing-call", json!("call")),
             ] {
                 assert_eq!(self.concern(user, event).await["concern"], expected, "{user} {event}");
             }

@@ -1,7 +1,7 @@
 //! What a notification or a digest tells one reader. The service turns it into words, because the rules parse no
 //! Markdown and know no language.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use super::preferences;
 use crate::access::event_kinds::ENCRYPTED;
@@ -74,7 +74,25 @@ pub struct Body {
     pub mentioned: Vec<Person>,
     /// The names of the first files that are not deleted. A name may be empty.
     pub files: Vec<String>,
+    pub memo: Memo,
 }
+
+/// Saves work that would be repeated for each device. It does not count when bodies are compared.
+#[derive(Debug, Clone, Default)]
+pub struct Memo {
+    /// The revision of the message from which the text was made.
+    rev: Option<Revision>,
+    /// The words that the service has made of the text.
+    pub words: OnceLock<String>,
+}
+
+impl PartialEq for Memo {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for Memo {}
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Text {
@@ -173,8 +191,8 @@ impl Content {
 }
 
 impl Body {
-    /// Read it once for all readers of a message.
-    pub(crate) fn of(read: &Read<'_>, message: &MessageRow) -> Result<Arc<Self>, Fatal> {
+    /// Read it once for all readers of a message. Returns `earlier`, a body of the same message, if nothing has changed.
+    pub(crate) fn of(read: &Read<'_>, message: &MessageRow, earlier: Option<&Arc<Self>>) -> Result<Arc<Self>, Fatal> {
         let mut mentioned = Vec::new();
         if let Mentions::Users(names) = Mentions::of_text(message.mentions.0.as_deref()) {
             for user in names {
@@ -186,11 +204,24 @@ impl Body {
         }
         let kept = files::unpack(&message.files.0)?.into_iter();
         let names = kept.filter(|it| !it.is_removed()).map(|it| it.name.unwrap_or_default());
+        let files: Vec<String> = names.take(FILES_NAMED_MAX).collect();
+        if let Some(same) = earlier.filter(|it| it.is_of(message) && it.mentioned == mentioned && it.files == files) {
+            return Ok(Arc::clone(same));
+        }
         Ok(Arc::new(Self {
             text: Text::of(message),
             mentioned,
-            files: names.take(FILES_NAMED_MAX).collect(),
+            files,
+            memo: Memo {
+                rev: Some(message.rev),
+                words: OnceLock::new(),
+            },
         }))
+    }
+
+    /// Returns whether the message is unchanged since this body was read from it.
+    pub(super) fn is_of(&self, message: &MessageRow) -> bool {
+        self.memo.rev == Some(message.rev)
     }
 }
 

@@ -125,6 +125,12 @@ impl LiveMessage {
         self.call.as_ref().is_some_and(|call| call.missed_rev().is_some())
     }
 
+    /// Keeps a body that was read from this message before, if it still holds.
+    pub(super) fn reuse(&mut self, read: &Read<'_>, earlier: &Arc<Body>) -> Result<(), Fatal> {
+        self.body = Body::of(read, &self.row, Some(earlier))?.into();
+        Ok(())
+    }
+
     /// Returns what to tell a user whom the message concerns.
     pub(super) fn content(&self, read: &Read<'_>, room: RoomId, user: UserId, why: Concern) -> Result<Content, Fatal> {
         let event = match why {
@@ -136,7 +142,7 @@ impl LiveMessage {
         let body = match self.body.get() {
             Some(known) => known,
             None => {
-                let body = Body::of(read, &self.row)?;
+                let body = Body::of(read, &self.row, None)?;
                 self.body.get_or_init(|| body)
             }
         };

@@ -96,6 +96,42 @@ impl TypedQuery for GetNotices<'_> {
     }
 }
 
+/// Reads a notification again before it is sent. It parses the text only if the message has changed. Root only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RefreshNotice<'a>(pub &'a Notification);
+
+impl TypedQuery for RefreshNotice<'_> {
+    /// `None` if it is no longer due.
+    type Answer = Option<Notification>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        check_root(who)?;
+        let Notification { due, text, content, .. } = self.0;
+        if due.mark.seq == NO_MESSAGE {
+            return Ok(notice_of_alert(read, *due)?);
+        }
+        if let Some(room) = Room::find(read, due.room)?
+            && let Some(mut said) = LiveMessage::find(read, &room, due.mark.seq)?
+        {
+            let text = match content.body.is_of(&said.row) {
+                true => text.clone(),
+                false => truncate(&notified_text(&said.row)),
+            };
+            said.reuse(read, &content.body)?;
+            return Ok(notice_of_message(read, &room, &said, &text, *due)?);
+        }
+        Ok(None)
+    }
+}
+
 /// What is pending for a user who has a device for it.
 pub(super) struct Push {
     person: Recipient,

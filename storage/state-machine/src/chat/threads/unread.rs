@@ -76,15 +76,34 @@ pub(crate) fn followed<V: View + ?Sized>(
     Ok(threads)
 }
 
+/// Returns the followed threads in which a user's unread replies are counted.
+pub(crate) fn counted<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    user: UserId,
+) -> Result<BTreeSet<Seq>, Fatal> {
+    followed(read, room, user, THREADS_COUNTED_MAX)
+}
+
 /// Returns the threads of a room that the member follows and has not read, with the number of unread replies in each.
 pub(crate) fn unread_replies<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     member: &MemberRow,
 ) -> Result<BTreeMap<Seq, u64>, Fatal> {
+    unread_replies_in(read, room, member, counted(read, room, member.user)?)
+}
+
+/// Like [`unread_replies`], for the given threads.
+pub(crate) fn unread_replies_in<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    member: &MemberRow,
+    threads: BTreeSet<Seq>,
+) -> Result<BTreeMap<Seq, u64>, Fatal> {
     let user = member.user;
     let mut counts = BTreeMap::new();
-    for thread in followed(read, room, user, THREADS_COUNTED_MAX)? {
+    for thread in threads {
         // The thread may have no reply yet, or retention may have removed it.
         if let Some(row) = read.row(at::Thread { room, seq: thread })? {
             let unread = Progress::of(read, (room, thread, &row), user, member.joined_seq)?.unread;

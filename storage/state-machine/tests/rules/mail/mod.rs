@@ -1,5 +1,6 @@
 //! Tests the index of addresses at an upgrade, and the bounds of the outbox.
 
+mod digests;
 mod ways_in;
 
 use quorate_state_machine::accounts::cleanup::{self, ContinueCleanup};

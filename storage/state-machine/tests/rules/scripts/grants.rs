@@ -13,9 +13,10 @@ use crate::world::World;
 pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<Vec<String>> {
     Some(match verb {
         "digest-texts" => {
-            let answered = world.query(caller, GetMissed(UserId(word(part).parse().unwrap())));
+            let user = UserId(word(part).parse().unwrap());
+            let answered = world.query(caller, GetMissed { user, wall_ms: 0 });
             show::answer(&answered, |(missed, _)| {
-                let messages = missed.iter().filter(|it| it.seq.0 > 0);
+                let messages = missed.entries.iter().filter(|it| it.seq.0 > 0);
                 let texts = messages.map(|it| match &it.content.body.text {
                     Text::Plain(text) => text.as_str(),
                     _ => "",

@@ -236,8 +236,6 @@ impl World {
                 .await
                 .unwrap();
         }
-        let last = self.rooms[&(WITNESS, "direct")].clone();
-        self.say(&last, markdown("Last")).await;
     }
 
     async fn cause_own_events(&mut self, user: &'static str) {
@@ -282,7 +280,7 @@ impl World {
         answer
     }
 
-    async fn say(&self, room: &str, message: Value) -> u64 {
+    pub(super) async fn say(&self, room: &str, message: Value) -> u64 {
         let request = format!("POST /v1/rooms/{}/messages", encoded(room));
         self.ask(SENDER, &request, message).await["seq"].as_u64().unwrap()
     }
