@@ -134,3 +134,12 @@ test("the open page does not notify in the quiet hours of the user's time zone",
   assert.deepEqual(quiet("22:00", "07:00"), ["00:00", "06:59", "22:00"]);
   assert.deepEqual(quiet("07:00", "22:00"), ["07:00", "21:59"]);
 });
+
+test("an inviter notifies the open page of five rooms a day, and of each once", async () => {
+  const limit = new (await load("push/rules")).InvitationLimit();
+  const admitted = [..."aabcdef"].filter((room) => limit.admits("eve", room, 0));
+  assert.deepEqual(admitted, [..."abcde"]);
+  assert.ok(limit.admits("bob", "a", 0));
+  assert.ok(!limit.admits("eve", "a", 86_399_999));
+  assert.ok(limit.admits("eve", "a", 86_400_000));
+});

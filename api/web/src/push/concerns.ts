@@ -51,8 +51,9 @@ export function isDirect({ summary }: Room): boolean {
 export async function concernOf(room: Room, message: Pick<Message, "seq" | "sender">, isForUser: boolean) {
   return chat.notifications.concern(room.name, message.seq).catch(async (): Promise<MessageConcern> => {
     const settings = await settingsIn(room);
-    const isBlocked = settings.blocked.some(({ user }) => user === message.sender);
-    return { notifies: (isForUser || settings.level === "all") && !isBlocked && permits(settings, new Date()) };
+    // Only a node can tell a reminder from any other note.
+    const isSilent = room.isNotes || settings.blocked.some(({ user }) => user === message.sender);
+    return { notifies: (isForUser || settings.level === "all") && !isSilent && permits(settings, new Date()) };
   });
 }
 
@@ -74,7 +75,8 @@ export function watchMessages(wantsAll: () => boolean, tell: (found: Notifying) 
     }
   };
   chat.on("message", (message) => {
-    const isSkipped = message.sender_id === chat.me?.id && !chat.room(message.room)?.isNotes;
+    // The user's notes are known by their name, because that room may not be in memory.
+    const isSkipped = message.sender_id === chat.me?.id && !/^direct:(\d+):\1(:\d+)?$/.test(message.room);
     if (!isSkipped && isFresh(message.sent_at) && !message.streaming && message.kind !== "system") {
       const all = wantsAll();
       // The first message of a new chat can arrive before its room is loaded.

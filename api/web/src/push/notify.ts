@@ -10,7 +10,7 @@ import { callOptions, callTagOf } from "./call.js";
 import { wordsFor } from "./catalogue.js";
 import { type Notifying, concernOf, isDirect, isFresh, settingsIn, watchMessages } from "./concerns.js";
 import { isPushEnabled, registeredWorker, worker } from "./device.js";
-import { permits } from "./rules.js";
+import { InvitationLimit, permits } from "./rules.js";
 
 const KEY = "quorate.notify";
 /** A notification waits this long for the names that it shows. It then shows user names. */
@@ -55,22 +55,25 @@ async function notify({ message, room, concern }: Notifying): Promise<void> {
   }
 }
 
-/** The rooms whose invitation this page has shown. An inviter cannot notify again by withdrawing and inviting. */
-const invitedTo = new Set<string>();
+const invitationLimit = new InvitationLimit();
 
 async function notifyOfInvitation({ room, invited }: FeedEvents["invitation"]): Promise<void> {
-  const key = `${chat.me?.id}/${room}`;
-  if (!invited || !canShow() || invitedTo.has(key) || !permits(await settingsIn(), new Date())) {
+  if (!invited || !canShow() || !permits(await settingsIn(), new Date())) {
     return;
   }
   const { invitations } = await chat.quorate.get("/v1/me/invitations");
   const found = invitations.find((one) => one.room === room && isFresh(one.at));
-  if (found && !invitedTo.has(key)) {
-    invitedTo.add(key);
+  if (found && invitationLimit.admits(`${chat.me?.id}/${found.by}`, room, Date.now())) {
     await namesLoaded([found.by]);
-    const body = wordsFor("invitesToRoom", language.value).replace("{sender}", () => nameOf(found.by, found.by));
+    const sender = nameOf(found.by, found.by);
+    const title = found.title ?? (room.startsWith("matrix:") ? undefined : room);
+    const words = wordsFor(title === undefined ? "invitesToChat" : "invitesToRoom", language.value);
     // With one tag, many invitations make one notification.
-    await show(found.title ?? t.invitations, { page: "home" }, { body, tag: "/invitation" });
+    await show(
+      title ?? sender,
+      { page: "home" },
+      { body: words.replace("{sender}", () => sender), tag: "/invitation" },
+    );
   }
 }
 
@@ -103,7 +106,8 @@ function namesLoaded(people: readonly (number | string)[], room?: Room): Promise
 }
 
 function titleIn(room: Room, who: string): string {
-  return isDirect(room) ? who : `${who} (${titleOf(room)})`;
+  // A direct chat of Matrix may have a title, which is then its name.
+  return isDirect(room) && room.others ? who : `${who} (${titleOf(room)})`;
 }
 
 /** Returns the notification, unless the worker had to show it. */

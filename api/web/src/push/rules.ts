@@ -5,6 +5,25 @@ import type { NotificationPreferences, NotificationRules } from "@quorate/client
 
 export type Settings = NotificationRules & Partial<NotificationPreferences>;
 
+const INVITER_PERIOD_MS = 24 * 3_600_000;
+const INVITER_ROOMS_MAX = 5;
+
+/** The nodes' limit: in a day, one inviter notifies of a few rooms, and of each room once. */
+export class InvitationLimit {
+  #shown: { by: string; room: string; at: number }[] = [];
+
+  /** Returns whether an invitation may notify, and counts it if so. */
+  admits(by: string, room: string, at: number): boolean {
+    this.#shown = this.#shown.filter((one) => at - one.at < INVITER_PERIOD_MS);
+    const own = this.#shown.filter((one) => one.by === by);
+    const isAdmitted = own.length < INVITER_ROOMS_MAX && !own.some((one) => one.room === room);
+    if (isAdmitted) {
+      this.#shown.push({ by, room, at });
+    }
+    return isAdmitted;
+  }
+}
+
 export function isPaused({ paused_until }: Partial<NotificationPreferences>, now: Date): boolean {
   return paused_until !== undefined && now.getTime() < Date.parse(paused_until);
 }

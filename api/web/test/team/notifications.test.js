@@ -55,7 +55,7 @@ describe("notifications of the open page", LONG, () => {
     const chat = { is_direct: true, preset: "trusted_private_chat", invite: ["@ada:localhost"] };
     let id;
     await eventually(async () => (id = (await matrix("POST", "createRoom", chat)).room_id));
-    await shown("Invitations: Ben Ray invites you to join");
+    await shown("Ben Ray: Ben Ray invites you to a chat");
     await ada.join(`matrix:${parseInt(id.slice(1))}`);
     await matrix("PUT", `rooms/${id}/send/m.room.message/1`, { msgtype: "m.text", body: "From Element" });
     await shown("Ben Ray: From Element");
