@@ -40,9 +40,24 @@ pub(super) enum Verdict {
     Unreachable,
 }
 
+impl Verdict {
+    pub(super) fn is_about_one_mail(self) -> bool {
+        matches!(self, NoRecipient | Later | Refused)
+    }
+}
+
 const ALL: &[Stage] = &[Opening, SignIn, Sender, Recipient, Content];
 const OF_ALL_MAILS: &[Stage] = &[Opening, SignIn, Sender];
-const OF_ONE_MAIL: &[Stage] = &[Recipient, Content];
+pub(super) const OF_ONE_MAIL: &[Stage] = &[Recipient, Content];
+const BUT_RECIPIENT: &[Stage] = &[Opening, SignIn, Sender, Content];
+
+/// A relay that verifies recipients repeats the answer of their server after one of these. Any user can run that server.
+const QUOTE_SIGNS: [&str; 4] = [
+    "unverified address",
+    "undeliverable address",
+    "callout verification",
+    " said:",
+];
 
 /// The first row decides that has the stage, and one of whose signs the reply has. Signs are separated by `|`. One that
 /// begins with a digit is a reply code or a status code (RFC 3463), or its beginning if it ends with `*`.
@@ -50,16 +65,18 @@ const OF_ONE_MAIL: &[Stage] = &[Recipient, Content];
 const TABLE: &[(&[Stage], &str, Verdict)] = &[
     (OF_ONE_MAIL, "recipient thread limit|receiving mail|5.2.121|5.2.122|greylist|graylist", Later),
     // Microsoft 365 takes 30 mails a minute, on three connections, for 10,000 recipients a day.
-    (ALL, "submission rate|submissionquota|sender thread limit|concurrent connection|4.7.500|5.1.90|per minute", Throttled),
+    (ALL, "submission rate|submissionquota|sender thread limit|concurrent connection|4.7.500|5.1.90", Throttled),
+    (BUT_RECIPIENT, "per minute", Throttled),
     (ALL, "this connection|this session|one connection|per connection|per session|one session", Reconnect),
     (ALL, "connection expired|session duration|too many errors|4.5.3", Reconnect),
     (&[Content], "invalidrecipient", Refused),
     // Microsoft 365 refuses the sender, or the sender's full mailbox, only after the content.
     (ALL, "storedrv.submission|sendasdenied|5.2.251|5.2.252|5.2.253|5.2.254|5.2.255|5.7.60", Account),
-    (OF_ONE_MAIL, "4.2.2|5.2.2|mailbox full|mailbox is full|over quota", Later),
+    (OF_ONE_MAIL, "4.2.2|5.2.2|mailbox full|mailbox is full|over quota|mailbox quota|mailbox size", Later),
     (OF_ONE_MAIL, "5.2.3|5.3.4|message size", Refused),
     // Limits of the account or its organisation.
-    (ALL, "5.4.5|4.7.28|5.7.232|5.7.233|5.7.236|5.7.705|5.7.708|5.7.750|limit exceeded|quota exceeded", Account),
+    (ALL, "5.4.5|4.7.28|5.7.232|5.7.233|5.7.236|5.7.705|5.7.708|5.7.750|policy rejection- quota", Account),
+    (BUT_RECIPIENT, "limit exceeded|quota exceeded", Account),
     (ALL, "rate limit|rate-limit|ratelimit|rate exceeded|unusual rate|sending limit|relay limit|daily limit", Account),
     (ALL, "sending quota|throttl|too many messages|too many mails|too many emails|too much mail|too many login", Account),
     // The sign-in or the sender. Postfix names these only at the recipient.
@@ -70,6 +87,7 @@ const TABLE: &[(&[Stage], &str, Verdict)] = &[
     (OF_ALL_MAILS, "4*", Connection),
     (&[Content], "4.3.*|4.4.*|temporary server error", Connection),
     (OF_ONE_MAIL, "4*", Later),
+    (&[Recipient], "limit exceeded|quota exceeded|per minute", Later),
     (OF_ONE_MAIL, "5.1.1|5.1.2|5.1.3|5.1.6|5.1.10|5.2.1", NoRecipient),
     (&[Recipient], "no such user|user unknown|unknown user|does not exist|no such mailbox|unknown recipient", NoRecipient),
 ];
@@ -77,7 +95,12 @@ const TABLE: &[(&[Stage], &str, Verdict)] = &[
 /// Classifies a reply that begins with its code.
 pub(super) fn classify(stage: Stage, reply: &str) -> Verdict {
     // The words of an address must not decide, because any user can choose one.
-    let reply = without_addresses(reply).to_ascii_lowercase();
+    let mut reply = without_addresses(reply).to_ascii_lowercase();
+    if OF_ONE_MAIL.contains(&stage)
+        && let Some(quote) = QUOTE_SIGNS.iter().filter_map(|sign| reply.find(sign)).min()
+    {
+        reply.truncate(quote);
+    }
     let codes: Vec<&str> = reply
         .split([' ', '-', '#', ','])
         .filter(|word| !word.is_empty())
@@ -190,6 +213,17 @@ mod tests {
         (Recipient, "554 5.7.1 <a@a.test>: Relay access denied", Refused),
         (Recipient, "550 5.1.1 <rate-limit@throttle.test>: User unknown", NoRecipient),
         (Content, "554 421 is no code here", Refused),
+        (Recipient, "550 Mailbox quota exceeded", Later),
+        (Content, "552 Mailbox size limit exceeded", Later),
+        (Recipient, "550 quota exceeded", Later),
+        (Recipient, "450 This user takes 5 mails per minute", Later),
+        (Sender, "450 You may send 5 mails per minute", Throttled),
+        // A relay repeats the words of another server.
+        (Recipient, "450 4.1.1 Recipient address rejected: unverified address: host b.test said: 450 rate limit", Later),
+        (Recipient, "550 5.1.1 Recipient address rejected: undeliverable address: submission rate", NoRecipient),
+        (Recipient, "550 Callout verification failed: 550 too many messages in this session", Refused),
+        (Content, "451 host b.test said: 451 daily limit", Later),
+        (Recipient, "450 4.1.7 <chat@a.test>: Sender address rejected: unverified address: no answer", Account),
     ];
 
     #[test]

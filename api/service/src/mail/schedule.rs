@@ -2,9 +2,13 @@
 //!
 //! The leader goes by its own memory, and by the stored pauses where it has none. So it also keeps a pause that the
 //! cluster could not store.
+//!
+//! A failure in the middle of a mail may be the server's or that mail's. The first one pauses all mails. While the
+//! failures stay with one mail or one user, the pauses spare the others. See [`Held`].
 
 use std::collections::BTreeMap;
 
+use quorate_state_machine::UserId;
 use quorate_state_machine::accounts::mail::addresses;
 use quorate_state_machine::accounts::mail::outbox::{Purpose, UnsentMailRow};
 use quorate_state_machine::accounts::mail::pauses::{
@@ -15,7 +19,7 @@ use super::refusals::Verdict;
 use super::smtp::Failure;
 
 /// The waits after failures in a row, in seconds. The last one repeats. Any mix of them makes at most five connections
-/// in ten minutes.
+/// in ten minutes. The mails that a pause spares add at most two.
 const WAITS_S: [u64; 5] = [1, 30, 180, 300, WAIT_S_MAX];
 const ACCOUNT_WAITS_S: [u64; 5] = [60, 120, 240, 480, WAIT_S_MAX];
 const WAIT_S_MAX: u64 = 600;
@@ -28,16 +32,38 @@ const PACE_MS: u64 = 2200;
 /// setting.
 const REFUSALS_MAX: u32 = 10;
 const INTERRUPTIONS_MAX: u32 = 3;
+/// How long a user's interruptions count after the last one.
+const SUSPECT_MS: u64 = 60 * 60 * 1000;
 
 type Unsent = (u64, UnsentMailRow);
+
+/// The mails that a pause holds back. A new leader holds all.
+#[derive(Default, Clone, Copy)]
+enum Held {
+    #[default]
+    All,
+    /// The interrupted mails, and all other mails of their users.
+    Suspects,
+    Interrupted,
+}
+
+/// A user whose mails have been interrupted. It outlasts them, because a user can replace a mail with a new one.
+#[derive(Default)]
+struct Suspect {
+    interruptions: u32,
+    last_ms: u64,
+}
 
 #[derive(Default)]
 pub(super) struct Schedule {
     pub(super) all: MailPauseRow,
     /// These hold only unsent mails, so the outbox bounds them.
     retries: BTreeMap<u64, Retry>,
-    /// How often each mail has met a refusal that paused all mails.
+    /// How often a failure in the middle of each mail has caused a pause.
     interruptions: BTreeMap<u64, u32>,
+    /// A pause adds at most one, so the waits bound them.
+    suspects: BTreeMap<UserId, Suspect>,
+    held: Held,
     last_attempt_ms: u64,
 }
 
@@ -46,8 +72,9 @@ impl Schedule {
         Self { all, ..Self::default() }
     }
 
-    /// Takes over the stored pauses of mails, and forgets the mails that have ended.
-    pub(super) fn follow(&mut self, unsent: &[Unsent]) {
+    /// Takes over the stored pauses of mails, and forgets the mails that have ended, and old suspects.
+    pub(super) fn follow(&mut self, unsent: &[Unsent], now_ms: u64) {
+        self.suspects.retain(|_, it| it.last_ms.abs_diff(now_ms) < SUSPECT_MS);
         let is_unsent = |mail: &u64| unsent.binary_search_by_key(mail, |(mail, _)| *mail).is_ok();
         self.retries.retain(|mail, _| is_unsent(mail));
         self.interruptions.retain(|mail, _| is_unsent(mail));
@@ -62,32 +89,36 @@ impl Schedule {
         self.all.pause.as_ref().is_some_and(|it| is_ahead(it.until_ms, now_ms))
     }
 
-    pub(super) fn may_send(&self, now_ms: u64) -> bool {
-        let is_too_soon = self.all.is_paced && is_ahead(self.last_attempt_ms + PACE_MS, now_ms);
-        !self.is_paused(now_ms) && !is_too_soon
+    pub(super) fn is_too_soon(&self, now_ms: u64) -> bool {
+        self.all.is_paced && is_ahead(self.last_attempt_ms + PACE_MS, now_ms)
     }
 
-    /// Returns the mails that need not wait for their recipient, in the order in which to try them.
+    /// Returns the mails that no pause holds back, in the order in which to try them.
     pub(super) fn due(&self, unsent: &[Unsent], now_ms: u64) -> Vec<Unsent> {
-        let mut due = unsent.to_vec();
+        let (mut due, is_paused) = (unsent.to_vec(), self.is_paused(now_ms));
+        due.retain(|(mail, row)| !(is_paused && self.is_held(*mail, row.user)));
         due.retain(|(mail, _)| self.retries.get(mail).is_none_or(|it| !is_ahead(it.at_ms, now_ms)));
-        // Mails that keep failing go last. A person is waiting for a reset or a confirmation.
+        // Users and mails that keep failing go last. A person is waiting for a reset or a confirmation.
         due.sort_by_cached_key(|(mail, row)| {
-            let failures = self.failures(*mail) + self.interruptions.get(mail).unwrap_or(&0);
             (
-                failures,
+                self.suspects.get(&row.user).map_or(0, |it| it.interruptions),
+                self.failures(*mail) + self.interruptions(*mail),
                 matches!(row.purpose, Purpose::Invitation(_) | Purpose::Digest),
             )
         });
         due
     }
 
-    /// Returns some of the mails that would soon expire only because all mails wait.
+    /// Returns some of the mails that would soon expire only because of a pause that is not their own.
     pub(super) fn ending(&self, unsent: &[Unsent], now_ms: u64) -> Vec<u64> {
-        let is_held = |mail: u64| self.all.pause.is_some() || (self.all.is_paced && self.failures(mail) == 0);
-        let ending = unsent
-            .iter()
-            .filter(|(mail, row)| row.ends_at_ms.0 < now_ms + PROLONGED_MS_MIN / 2 && is_held(*mail));
+        let waits_for_others = |mail: u64, user| {
+            let has_failed = self.failures(mail) > 0;
+            let is_cause = has_failed && self.interruptions(mail) >= INTERRUPTIONS_MAX;
+            (self.all.pause.is_some() && self.is_held(mail, user) && !is_cause) || (self.all.is_paced && !has_failed)
+        };
+        let ending = unsent.iter().filter(|(mail, row)| {
+            row.ends_at_ms.0 < now_ms + PROLONGED_MS_MIN / 2 && waits_for_others(*mail, row.user)
+        });
         ending.map(|(mail, _)| *mail).take(PROLONGED_MAX).collect()
     }
 
@@ -131,17 +162,23 @@ impl Schedule {
         Some(retry)
     }
 
-    /// Returns whether this mail keeps pausing all mails, although the server takes the others.
-    pub(super) fn is_singled_out(&self, mail: u64, has_progressed: bool) -> bool {
-        let is_frequent = self
-            .interruptions
-            .get(&mail)
-            .is_some_and(|count| *count >= INTERRUPTIONS_MAX);
-        is_frequent && (has_progressed || self.failures(mail) > 0)
+    /// Returns whether a failure that seems to be the server's counts as this mail's, because it keeps meeting it.
+    ///
+    /// A server's own words may name a real limit, so they count only once it has taken another mail.
+    pub(super) fn is_singled_out(&self, mail: u64, failure: &Failure, has_progressed: bool) -> bool {
+        failure.is_during_mail
+            && self.interruptions(mail) >= INTERRUPTIONS_MAX
+            && (has_progressed || failure.code.is_none() || self.failures(mail) > 0)
     }
 
-    /// Pauses all mails. `during` is the mail that the server was given.
-    pub(super) fn pause(&mut self, failure: &Failure, during: Option<u64>, has_progressed: bool, now_ms: u64) {
+    /// Begins a pause. `during` is the mail that may be the cause, with its user.
+    pub(super) fn pause(
+        &mut self,
+        failure: &Failure,
+        during: Option<(u64, UserId)>,
+        has_progressed: bool,
+        now_ms: u64,
+    ) {
         let failures = self.all.failures;
         let (subject, mut wait_s) = match failure.verdict {
             Verdict::Account | Verdict::Throttled => (Subject::Account, wait_s(ACCOUNT_WAITS_S, failures)),
@@ -151,13 +188,13 @@ impl Schedule {
         if has_progressed {
             wait_s = wait_s.min(WAIT_AFTER_PROGRESS_S_MAX);
         }
+        self.held = Held::All;
         if failure.verdict == Verdict::Reconnect && has_progressed {
             wait_s = 0;
         } else {
             self.all.failures = failures.saturating_add(1);
-            // The cause may be this mail, which must not keep the others waiting for good.
-            if let Some(mail) = during.filter(|_| subject == Subject::Connection || failures > 0) {
-                *self.interruptions.entry(mail).or_default() += 1;
+            if let Some((mail, user)) = during {
+                self.held = self.interrupt(mail, user, now_ms);
             }
         }
         self.all.is_paced |= failure.verdict == Verdict::Throttled;
@@ -167,6 +204,34 @@ impl Schedule {
             since_ms: self.all.pause.as_ref().map_or(now_ms, |it| it.since_ms),
             until_ms: now_ms + 1000 * wait_s,
         });
+    }
+
+    /// Counts an interruption. Returns the mails that have to wait after it.
+    fn interrupt(&mut self, mail: u64, user: UserId, now_ms: u64) -> Held {
+        let (own, suspect) = (
+            self.interruptions.entry(mail).or_default(),
+            self.suspects.entry(user).or_default(),
+        );
+        let held = match (*own, suspect.interruptions) {
+            (0, 0) => Held::All,
+            (0, _) => Held::Suspects,
+            _ => Held::Interrupted,
+        };
+        *own += 1;
+        (suspect.interruptions, suspect.last_ms) = (suspect.interruptions + 1, now_ms);
+        held
+    }
+
+    fn is_held(&self, mail: u64, user: UserId) -> bool {
+        match self.held {
+            Held::All => true,
+            Held::Suspects => self.interruptions(mail) > 0 || self.suspects.contains_key(&user),
+            Held::Interrupted => self.interruptions(mail) > 0,
+        }
+    }
+
+    fn interruptions(&self, mail: u64) -> u32 {
+        self.interruptions.get(&mail).copied().unwrap_or(0)
     }
 
     fn failures(&self, mail: u64) -> u32 {

@@ -1,7 +1,7 @@
 //! Runs on the leader: queues the digests that are due, and sends the outbox.
 //!
-//! A mail leaves the outbox only after the server has taken it. A failover in between repeats the mail, and the links of
-//! both copies work.
+//! A mail leaves the outbox only after the server has taken it. A failover or a time-out in between repeats the mail,
+//! and the links of both copies work.
 
 use std::collections::BTreeMap;
 use std::sync::Weak;
@@ -12,7 +12,7 @@ use prometheus::{IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry};
 use quorate_state_machine::accounts::mail::outbox::{AdvanceMail, GetMailWork, GetUnsentMail, MailWork, Purpose};
 use quorate_state_machine::accounts::mail::pauses::{MailPauseRow, ReportMail, Subject};
 use quorate_state_machine::accounts::mail::server::{Server, Setting};
-use quorate_state_machine::chat::push::missed::{FindDigests, GetMissed};
+use quorate_state_machine::chat::push::missed::{Digest, FindDigests, GetMissed};
 use quorate_state_machine::{Code, Command, Revision, UserId};
 use tokio::time::{Instant, sleep};
 
@@ -46,6 +46,8 @@ struct Progress {
     tokens: TokenCache,
     /// The commands that end mails, until the cluster has taken them. The outbox bounds them.
     ended: BTreeMap<u64, Command>,
+    /// The link of each unsent mail that has been tried. A mail keeps only a few, so all attempts use the same one.
+    links: BTreeMap<u64, String>,
     /// The user with whom the search for digests continues, and when its last pass ended.
     next_user: UserId,
     searched_at: Option<Instant>,
@@ -136,7 +138,7 @@ impl Sender {
     pub async fn round(&mut self, service: &Service) -> Result<(), PushError> {
         let wall_ms = now_ms(service);
         let work = query_at_least(&service.replica, GetMailWork { wall_ms }, Level::Local, None).await?;
-        self.follow(&work);
+        self.follow(&work, wall_ms);
         // An error of one part does not stop the others.
         let expired = self.expire(service, &work, wall_ms).await;
         let sent = self.send_batch(service, &work).await;
@@ -150,16 +152,17 @@ impl Sender {
         queued.and(stored).and(sent).and(expired)
     }
 
-    fn follow(&mut self, work: &MailWork) {
+    fn follow(&mut self, work: &MailWork, wall_ms: u64) {
         let progress = &mut self.progress;
         if progress.setting.as_ref() != Some(&work.setting) || progress.schedule.all.turn != work.pauses.turn {
             progress.setting = Some(work.setting.clone());
             progress.schedule = Schedule::new(work.pauses.clone());
             (progress.line, progress.tokens) = (None, TokenCache::default());
         }
-        progress.schedule.follow(&work.unsent);
+        progress.schedule.follow(&work.unsent, wall_ms);
         let is_unsent = |mail: &u64| work.unsent.binary_search_by_key(mail, |(mail, _)| *mail).is_ok();
         progress.ended.retain(|mail, _| is_unsent(mail));
+        progress.links.retain(|mail, _| is_unsent(mail));
     }
 
     fn measure(&self, work: &MailWork, wall_ms: u64) {
@@ -190,8 +193,11 @@ impl Sender {
         if due.is_empty() {
             self.rest(now_ms(service)).await;
         }
+        let failures = self.progress.schedule.all.failures;
         for (mail, row) in due.into_iter().take(BATCH_MAX) {
-            if !(is_leader(service) && self.progress.schedule.may_send(now_ms(service))) {
+            let schedule = &self.progress.schedule;
+            // A new pause changes which mails are due.
+            if !is_leader(service) || schedule.all.failures != failures || schedule.is_too_soon(now_ms(service)) {
                 break;
             }
             if let Err(error) = Box::pin(self.advance_mail(service, work, mail, row.user)).await {
@@ -257,7 +263,8 @@ impl Sender {
         let Some(mut line) = self.connect(service, &work.setting).await else {
             return Ok(None);
         };
-        let letter = write(service, &work.setting.server, mail, user).await;
+        let link = self.progress.links.entry(mail).or_insert_with(token::for_mail);
+        let letter = write(service, &work.setting.server, mail, user, link).await;
         let Ok(Some(Letter { message, digested })) = letter else {
             self.progress.line = Some(line);
             return letter.map(|_| finish(None));
@@ -266,14 +273,12 @@ impl Sender {
             Some(message) => line.connection.send(&message).await,
             None => Err(Failure::new(Verdict::NoRecipient, "the address is not valid")),
         };
-        if let Err(
-            failure @ Failure {
-                code: Some(_),
-                verdict: Verdict::Account | Verdict::Connection,
-                ..
-            },
-        ) = &mut sent
-            && self.progress.schedule.is_singled_out(mail, line.has_progressed)
+        if let Err(failure) = &mut sent
+            && !failure.verdict.is_about_one_mail()
+            && self
+                .progress
+                .schedule
+                .is_singled_out(mail, failure, line.has_progressed)
         {
             failure.verdict = Verdict::Later;
         }
@@ -285,19 +290,15 @@ impl Sender {
                 self.keep(service, line);
                 ReportMail::Sent { mail, digested }
             }
-            Err(failure)
-                if matches!(
-                    failure.verdict,
-                    Verdict::NoRecipient | Verdict::Later | Verdict::Refused
-                ) =>
-            {
-                self.go_on_after(service, line, &failure).await;
+            Err(failure) if failure.verdict.is_about_one_mail() => {
+                self.go_on_after(service, line, &failure, (mail, user)).await;
                 self.report_refusal(service, mail, &row.address, &failure, digested)
             }
             Err(mut failure) => {
                 // The reason is shown beside other people's mails, and outlasts this one.
                 failure.reason = bounded(&without_addresses(&failure.reason));
-                self.pause(service, &failure, Some(mail), line.has_progressed);
+                let during = failure.is_during_mail.then_some((mail, user));
+                self.pause(service, &failure, during, line.has_progressed);
                 line.connection.close().await;
                 return Ok(None);
             }
@@ -343,23 +344,21 @@ impl Sender {
     }
 
     /// Keeps the connection after the refusal of one mail. If the server ends it, the next one has to wait.
-    async fn go_on_after(&mut self, service: &Service, mut line: Line, refusal: &Failure) {
-        if line.connection.reset().await {
+    async fn go_on_after(&mut self, service: &Service, mut line: Line, refusal: &Failure, during: (u64, UserId)) {
+        // A late answer would be taken for that to the next command.
+        let (verdict, reason) = if refusal.is_during_mail && refusal.code.is_none() {
+            (Verdict::Connection, refusal.reason.clone())
+        } else if line.connection.reset().await {
             return self.keep(service, line);
-        }
-        let reason = without_addresses(&format!(
-            "the server has ended the connection after: {}",
-            refusal.reason
-        ));
-        self.pause(
-            service,
-            &Failure::new(Verdict::Reconnect, &reason),
-            None,
-            line.has_progressed,
-        );
+        } else {
+            let reason = format!("the server has ended the connection after: {}", refusal.reason);
+            (Verdict::Reconnect, reason)
+        };
+        let failure = Failure::new(verdict, &without_addresses(&reason));
+        self.pause(service, &failure, Some(during), line.has_progressed);
     }
 
-    fn pause(&mut self, service: &Service, failure: &Failure, during: Option<u64>, has_progressed: bool) {
+    fn pause(&mut self, service: &Service, failure: &Failure, during: Option<(u64, UserId)>, has_progressed: bool) {
         tracing::warn!(code = failure.code, verdict = ?failure.verdict, "failed to send mail");
         self.outcomes.with_label_values(&["failed"]).inc();
         self.progress
@@ -427,25 +426,31 @@ impl Sender {
     }
 }
 
-/// Makes a new link for a mail, and writes the mail. Returns `None` if it must not be sent any longer.
-async fn write(service: &Service, server: &Server, mail: u64, user: UserId) -> Result<Option<Letter>, PushError> {
-    let (replica, link) = (&service.replica, token::for_mail());
-    let token = token::hash(&link);
+/// Makes a link work for a mail, and writes the mail. Returns `None` if it must not be sent any longer.
+async fn write(
+    service: &Service,
+    server: &Server,
+    mail: u64,
+    user: UserId,
+    link: &str,
+) -> Result<Option<Letter>, PushError> {
+    let (replica, token) = (&service.replica, token::hash(link));
     // This may move the end of the link, which the letter names.
     advance(service, AdvanceMail::AddToken { mail, token }).await?;
     let Some((row, name)) = query_at_least(replica, GetUnsentMail(mail), Level::Linearizable, None).await? else {
         return Ok(None);
     };
-    let (mut missed, mut digested) = (Vec::new(), None);
+    let (mut missed, mut digested) = (Digest::default(), None);
     if row.purpose == Purpose::Digest {
-        let (found, through) = query_at_least(replica, GetMissed(user), Level::Local, None).await?;
-        if found.is_empty() {
+        let wall_ms = now_ms(service);
+        let (found, through) = query_at_least(replica, GetMissed { user, wall_ms }, Level::Local, None).await?;
+        if found.entries.is_empty() {
             return Ok(None);
         }
         (missed, digested) = (found, Some(through));
     }
     let reader = letters::reader(service, &row, user).await?;
-    let message = letters::write(server, &row, (&name, &reader), &link, &missed);
+    let message = letters::write(server, &row, (&name, &reader), link, &missed);
     Ok(Some(Letter { message, digested }))
 }
 

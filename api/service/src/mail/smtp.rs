@@ -35,6 +35,8 @@ pub(super) struct Failure {
     pub(super) reason: String,
     /// The code of the server's answer, if it gave one.
     pub(super) code: Option<u16>,
+    /// Whether the server had been given the recipient. Then the mail may be the cause, whatever the verdict is.
+    pub(super) is_during_mail: bool,
 }
 
 impl Failure {
@@ -43,6 +45,7 @@ impl Failure {
             verdict,
             reason: refusals::bounded(reason),
             code: None,
+            is_during_mail: false,
         }
     }
 
@@ -139,27 +142,30 @@ impl Connection {
 
     /// After a failure, the connection can be used only if [`Self::reset`] succeeds.
     pub(super) async fn send(&mut self, message: &Message) -> Result<(), Failure> {
-        let sent = timeout(TIMEOUT, Box::pin(self.transfer(message))).await;
-        sent.unwrap_or_else(|_| {
-            Err(Failure::new(
-                Verdict::Connection,
-                "the server did not take the mail in time",
-            ))
+        let mut stage = Stage::Sender;
+        let sent = timeout(TIMEOUT, Box::pin(self.transfer(message, &mut stage))).await;
+        let late = "the server did not take the mail in time";
+        let sent = sent.unwrap_or_else(|_| Err(Failure::new(Verdict::Connection, late)));
+        sent.map_err(|failure| Failure {
+            is_during_mail: refusals::OF_ONE_MAIL.contains(&stage),
+            ..failure
         })
     }
 
     /// The library's own function neither tells which step has failed, nor keeps the connection.
-    async fn transfer(&mut self, message: &Message) -> Result<(), Failure> {
+    async fn transfer(&mut self, message: &Message, reached: &mut Stage) -> Result<(), Failure> {
         let (envelope, bytes) = (message.envelope(), message.formatted());
         let at = |stage| move |error| Failure::of(stage, &error, &[]);
         let is_8_bit = !bytes.is_ascii() && self.0.server_info().supports_feature(Extension::EightBitMime);
         let options = Vec::from_iter(is_8_bit.then_some(MailParameter::Body(MailBodyParameter::EightBitMime)));
         let from = Mail::new(envelope.from().cloned(), options);
         self.0.command(from).await.map_err(at(Stage::Sender))?;
+        *reached = Stage::Recipient;
         for to in envelope.to() {
             let to = Rcpt::new(to.clone(), Vec::new());
             self.0.command(to).await.map_err(at(Stage::Recipient))?;
         }
+        *reached = Stage::Content;
         let ready = self.0.command(Data).await.map_err(at(Stage::Content))?;
         // Otherwise the server would read the mail as commands.
         if !ready.has_code(354) {

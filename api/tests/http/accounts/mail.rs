@@ -1,5 +1,6 @@
 //! Tests e-mail against an SMTP server on loopback.
 
+mod interruptions;
 mod outcomes;
 mod provider;
 mod sign_in;

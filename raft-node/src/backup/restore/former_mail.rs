@@ -75,3 +75,45 @@ fn oauth_flags(oauth: &Oauth) -> String {
         scope.map_or(String::new(), |scope| format!(" --oauth-scope {scope}"))
     )
 }
+
+#[cfg(test)]
+mod tests {
+    use quorate_state_machine::accounts::mail::server::Secret;
+
+    use super::*;
+
+    #[test]
+    fn each_grant_gets_its_flags_and_no_secret() {
+        let secret = || Secret("sesame".to_owned());
+        let client = "--oauth-client-id id --oauth-secret-file FILE";
+        for (grant, flags) in [
+            (OauthGrant::ClientCredentials { secret: secret() }, client),
+            (
+                OauthGrant::RefreshToken {
+                    secret: secret(),
+                    token: secret(),
+                },
+                &format!("{client} --oauth-refresh-token-file FILE"),
+            ),
+            (
+                OauthGrant::ServiceAccount {
+                    key_id: "1".to_owned(),
+                    key: secret(),
+                },
+                "--oauth-service-account FILE",
+            ),
+        ] {
+            let oauth = Oauth {
+                user: "chat".to_owned(),
+                token_url: "https://a.test/?a&b".to_owned(),
+                client_id: "id".to_owned(),
+                scope: Some("one two".to_owned()),
+                grant,
+            };
+            assert_eq!(
+                oauth_flags(&oauth),
+                format!(" --login chat --oauth-token-url 'https://a.test/?a&b' {flags} --oauth-scope 'one two'")
+            );
+        }
+    }
+}

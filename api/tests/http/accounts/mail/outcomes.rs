@@ -9,12 +9,15 @@ use super::token;
 const DAILY_LIMIT: &str = "550 5.4.5 Daily user sending limit exceeded.";
 const UNKNOWN: &str = "550 5.1.1 <typo@a.test>: User unknown";
 
-fn at(beginning: &'static str, reply: &'static str) -> impl FnMut(&str, &Seen) -> Option<&'static str> + Send {
+pub(super) fn at(
+    beginning: &'static str,
+    reply: &'static str,
+) -> impl FnMut(&str, &Seen) -> Option<&'static str> + Send {
     move |line, _| line.starts_with(beginning).then_some(reply)
 }
 
 /// Returns the state, the pause and the reason of the caller's invitations, the newest first.
-async fn invitations(office: &Office, who: &str) -> Value {
+pub(super) async fn invitations(office: &Office, who: &str) -> Value {
     let listed = office.get(who, "/v1/invite-links").await;
     let mails = listed["links"].as_array().unwrap().iter().map(|link| &link["mail"]);
     mails
@@ -22,12 +25,12 @@ async fn invitations(office: &Office, who: &str) -> Value {
         .collect()
 }
 
-async fn let_ann_invite(office: &Office) {
+pub(super) async fn let_ann_invite(office: &Office) {
     let policy = json!({"all_users": true, "inviters": [], "default_rooms": []});
     office.ok("root PUT /v1/policy/invites", policy).await;
 }
 
-async fn is_usable(office: &Office, mail: &str) -> bool {
+pub(super) async fn is_usable(office: &Office, mail: &str) -> bool {
     let preview = office.ask("root POST /v1/invite-links/preview", json!({"token": token(mail)}));
     preview.await.status.is_success()
 }
@@ -175,14 +178,14 @@ async fn digests_stop_at_a_dead_address_until_it_is_confirmed_again() {
 #[tokio::test]
 async fn one_mail_that_looks_like_a_limit_does_not_pause_the_others_for_good() {
     let mut office = Office::new().await;
-    office.refuse(at("RCPT TO:<odd@", "550 quota exceeded"));
+    office.refuse(at("RCPT TO:<odd@", "550 rate limit"));
     office
         .ok("root POST /v1/invite-links/mail", json!({"email": "odd@a.test"}))
         .await;
     office.work(6, 600).await;
     office.invite("root", "kim@a.test").await;
     office.work(1, 0).await;
-    let expected = json!([["sent", null, null], ["waiting", "recipient", "550 quota exceeded"]]);
+    let expected = json!([["sent", null, null], ["waiting", "recipient", "550 rate limit"]]);
     assert_eq!(invitations(&office, "root").await, expected);
 }
 

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use prometheus::Registry;
 use quorate_api::ApiConfig;
 use quorate_service::Service;
+use quorate_service::config::ServiceOptions;
 use quorate_service::mail::sender::Sender;
 use quorate_state_machine::{Memory, RaiseVersion, VERSION_MAX};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, KeyPair};
@@ -17,6 +18,8 @@ use tokio_rustls::TlsAcceptor;
 use crate::harness::{Node, Reply, ask};
 use crate::memory::MemoryReplica;
 
+/// Instead of a refusal: the server closes the connection without an answer.
+pub(super) const HANG_UP: &str = "";
 const START_MS: u64 = 1_800_000_000_000;
 
 /// Gets a line of the client, `OPEN` for a new connection, or `.` after a mail. It may return a refusal.
@@ -49,6 +52,9 @@ async fn talk(stream: impl AsyncRead + AsyncWrite + Unpin, provider: Shared) -> 
     let mut lines = BufReader::new(stream).lines();
     let mut answer = refusal(&provider, "OPEN").unwrap_or("220 test");
     loop {
+        if answer == HANG_UP {
+            return Ok(());
+        }
         lines.get_mut().write_all(format!("{answer}\r\n").as_bytes()).await?;
         lines.get_mut().flush().await?;
         if answer.starts_with("421") {
@@ -68,7 +74,7 @@ async fn talk(stream: impl AsyncRead + AsyncWrite + Unpin, provider: Shared) -> 
             Some("DATA") => "354 go on",
             _ => "250 ok",
         });
-        if is_mail && answer == "250 ok" {
+        if is_mail && ["250 ok", HANG_UP].contains(&answer) {
             let seen = &mut provider.lock().unwrap().seen;
             seen.mails
                 .push((seen.now_s, mail.replace("=\n", "").replace("=3D", "=")));
@@ -87,6 +93,12 @@ pub(super) fn self_signed() -> (String, TlsAcceptor) {
         .with_no_client_auth()
         .with_single_cert(vec![certificate.der().clone()], key.serialize_der().try_into().unwrap());
     (certificate.pem(), TlsAcceptor::from(Arc::new(config.unwrap())))
+}
+
+fn config() -> ApiConfig {
+    let mut config = ApiConfig::default();
+    config.accounts.outgoing_allowed = vec!["127.0.0.1/32".parse().unwrap()];
+    config
 }
 
 pub(super) struct Office {
@@ -122,11 +134,6 @@ impl Office {
                 };
             }
         });
-        let config = || {
-            let mut config = ApiConfig::default();
-            config.accounts.outgoing_allowed = vec!["127.0.0.1/32".parse().unwrap()];
-            config
-        };
         replica.wall_ms.store(START_MS, Ordering::Relaxed);
         let mut office = Self {
             node: Node::with_replica(replica.clone(), config()),
@@ -175,6 +182,12 @@ impl Office {
 
     pub(super) fn seen<T>(&self, look: impl FnOnce(&Seen) -> T) -> T {
         look(&self.provider.lock().unwrap().seen)
+    }
+
+    pub(super) fn hide_text(&self, is_hidden: bool) {
+        let (config, mut options) = (config(), ServiceOptions::default());
+        options.mail_hides_text = is_hidden;
+        self.service.change_settings(&config.limits, &config.accounts, &options);
     }
 
     pub(super) fn change_leader(&mut self) {

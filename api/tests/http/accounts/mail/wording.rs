@@ -4,7 +4,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use super::World;
+use super::provider::Office;
+use super::{World, token};
 
 async fn prefer(world: &World, user: &str, preferences: Value) {
     let request = format!("{user} PATCH /v1/me/notifications/preferences");
@@ -56,6 +57,33 @@ async fn a_digest_shows_words_in_its_readers_language_or_no_text() {
         chinese.contains("的私信：\n（请打开消息查看内容。）\n") && !chinese.contains("Tea"),
         "{chinese}"
     );
+}
+
+#[tokio::test]
+async fn the_clusters_setting_hides_the_text_that_a_reader_wants() {
+    let mut office = Office::new().await;
+    office.setting["digest_after_ms"] = json!(1);
+    office.ok("root PUT /v1/mail/server", office.setting.clone()).await;
+    office.ok("root POST /v1/users", json!({"user": "bob"})).await;
+    let pair = json!({"room": "pair", "kind": "direct", "members": ["ann"]});
+    office.ok("bob POST /v1/rooms", pair).await;
+    office.ok("ann PUT /v1/me/email", json!({"email": "ann@a.test"})).await;
+    office.work(1, 1).await;
+    let body = json!({"token": office.seen(|seen| token(&seen.mails[0].1))});
+    office.ok("ann POST /v1/me/email/confirm", body).await;
+    for (index, is_hidden) in [(1, true), (2, false)] {
+        office.hide_text(is_hidden);
+        let message = json!({"text": "Tea at five"});
+        office.ok("bob POST /v1/rooms/pair/messages", message).await;
+        // A new leader looks for digests at once.
+        for _ in 0..3 {
+            office.change_leader();
+            office.work(1, 1).await;
+        }
+        let mail = office.seen(|seen| seen.mails[index].1.clone());
+        assert!(mail.contains("Message from bob to you:"), "{mail}");
+        assert_eq!(mail.contains("Tea at five"), !is_hidden, "{mail}");
+    }
 }
 
 #[tokio::test]

@@ -19,7 +19,7 @@ const PER_ADDRESS_MAX: u32 = 10;
 const SHARE_MAX: u32 = 3;
 /// The mails that a user who is no admin may cause on one day.
 const PER_CALLER_MAX: u32 = 20;
-/// Each attempt to send a mail adds a token. Beyond this number, the oldest stops working.
+/// Each leader that tries to send a mail adds a token. Beyond this number, the oldest stops working.
 const TOKENS_MAX: usize = 4;
 /// If a pause has held a mail back for this long, the time of its link begins again when it is sent.
 const HELD_MS_MIN: u64 = 60_000;
@@ -314,6 +314,9 @@ fn add_token<V: View>(context: &mut Context<'_, V>, mail: u64, token: TokenHash)
         .ok_or(MailRefusal::WrongLink)?
         .ends_at_ms;
     let mut end = read.require(at::MailEnd { at_ms, mail })?;
+    if context.version >= OUTCOMES && end.tokens.contains(&token) {
+        return Ok(());
+    }
     if end.tokens.len() >= TOKENS_MAX {
         context.delete_invisible(at::MailToken {
             token: end.tokens.remove(0),
@@ -347,19 +350,16 @@ pub(super) fn prolong<V: View>(context: &mut Context<'_, V>, mail: u64, ms_min: 
     }
 }
 
-/// Lets a valid, unsent mail end after `left_ms`. The tokens of earlier attempts stop working, so that none of them
-/// lasts longer than its mail has said.
+/// Lets a valid, unsent mail end after `left_ms`. The tokens of earlier attempts last as long, because a copy
+/// may have arrived although its attempt seemed to fail.
 fn set_end<V: View>(context: &mut Context<'_, V>, key: at::Mail, left_ms: u64) -> Result<(), Fatal> {
     let (read, mail) = (context.read(), key.mail);
     let (mut row, mut unsent) = (read.require(key)?, read.require(at::UnsentMail { mail })?);
     let [before, after] =
         [row.ends_at_ms, context.wall_ms.saturating_add(left_ms)].map(|at_ms| at::MailEnd { at_ms, mail });
-    let mut end = read.require(before)?;
+    let end = read.require(before)?;
     (unsent.ttl_ms.0, unsent.ends_at_ms.0) = (unsent.ttl_ms(&row), after.at_ms);
     (row.ends_at_ms, row.expires_ms) = (after.at_ms, context.now_ms().saturating_add(left_ms));
-    for token in end.tokens.drain(..) {
-        context.delete_invisible(at::MailToken { token });
-    }
     context.delete_invisible(before);
     context.put_invisible(after, &end);
     context.put_invisible(key, &row);
