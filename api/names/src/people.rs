@@ -22,6 +22,7 @@ pub const ENTRIES_MAX: usize = 5000;
 const PIECES_MAX: usize = 20 * ENTRIES_MAX;
 /// Names, headings and what is no address are cut after this many characters.
 const SHOWN_CHARS_MAX: usize = 100;
+const NOT_UTF_8: &str = "the file is not in UTF-8: save it as \"CSV UTF-8\"";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct List {
@@ -83,7 +84,7 @@ impl List {
 impl Entry {
     fn address(line: usize, name: &str, text: &str) -> Self {
         match text.contains(char::REPLACEMENT_CHARACTER) {
-            true => Self::refused(line, name, text, "the file is not in UTF-8: save it as \"CSV UTF-8\""),
+            true => Self::refused(line, name, text, NOT_UTF_8),
             false => Self::new(line, name, text, email::normalize(text)),
         }
     }

@@ -1931,6 +1931,10 @@ var InviteLinks = class {
   async mail(body, options = {}) {
     await this.#quorate.post("/v1/invite-links/mail", { ...options, body });
   }
+  /** Finds the addresses in a typed list, a CSV, vCards or a saved mail. It sends nothing. */
+  recipients(body, options = {}) {
+    return this.#quorate.post("/v1/invite-links/recipients", { ...options, body, withoutKey: true });
+  }
   /** Returns the roles that the caller may give, and the caller's open links. Admins get everybody's. */
   list(options = {}) {
     return this.#quorate.get("/v1/invite-links", options);
@@ -4457,6 +4461,8 @@ var Thread = class extends Store {
   #messages;
   #unread = 0;
   #mentions = 0;
+  /** The revision at which the node counted the unread replies. The feed may still bring earlier events. */
+  #countedAt = 0;
   #read = 0;
   /** The read position that the cluster has confirmed. */
   #confirmedRead = 0;
@@ -4575,7 +4581,7 @@ var Thread = class extends Store {
   /** @internal Loads the replies again, because the feed has missed events. */
   async reload() {
     const around = this.hasNewer ? this.#timeline.first : this.isWatched ? "unread" : "newest";
-    this.#lastSeq = this.#read = this.#confirmedRead = 0;
+    this.#lastSeq = this.#read = this.#confirmedRead = this.#countedAt = 0;
     this.#replies.forgetCursors();
     this.#timeline.detach();
     await this.load({ around });
@@ -4614,7 +4620,7 @@ var Thread = class extends Store {
       }
     } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
       const reply = this.#timeline.find(event.data.seq);
-      if (event.event === "redact" && reply && this.#isUnread(reply)) {
+      if (event.event === "redact" && event.data.rev > this.#countedAt && reply && this.#isUnread(reply)) {
         this.#version += 1;
         this.#unread = Math.max(this.#unread - 1, 0);
         this.#mentions = Math.max(this.#mentions - Number(this.#mentionsUser(reply)), 0);
@@ -4685,7 +4691,10 @@ var Thread = class extends Store {
   /** Fetches a page of replies, and takes the thread's state from it. */
   async #page(cursor, limit) {
     const version = this.#version;
-    const page = await this.#fetchPage({ cursor, limit });
+    let revision = 0;
+    const page = await this.#fetchPage({ cursor, limit }, (headers) => {
+      revision = revisionOf(headers.get("x-quorate-position") ?? "") || 0;
+    });
     if (version !== this.#version) {
       this.#fetchState().catch(() => void 0);
     }
@@ -4697,15 +4706,16 @@ var Thread = class extends Store {
       this.#confirmedRead = Math.max(this.#confirmedRead, page.read);
       if (page.read >= this.#read) {
         [this.#read, this.#unread, this.#mentions] = [page.read, page.unread, page.mentions || 0];
+        this.#countedAt = revision;
       }
       this.#context.changes.add(this);
     }
     return page;
   }
-  async #fetchPage(query) {
+  async #fetchPage(query, onHeaders) {
     const { quorate } = this.#context;
     try {
-      return await quorate.get("/v1/rooms/{room}/threads/{seq}", { path: this.#path, query });
+      return await quorate.get("/v1/rooms/{room}/threads/{seq}", { path: this.#path, query, onHeaders });
     } catch (error) {
       if (!hasCode(error, "not_found")) {
         throw error;
@@ -4868,6 +4878,7 @@ var TypingReporter = class {
 };
 
 // ../sdk/typescript/src/chat/room.ts
+var OTHERS_MAX = 3;
 var THREADS_MAX = 20;
 var Room = class extends RoomRequests {
   /** All threads of the room. */
@@ -4888,8 +4899,9 @@ var Room = class extends RoomRequests {
   #threads = /* @__PURE__ */ new Map();
   #summary;
   #messages;
-  #peer;
-  #isPeerRequested = false;
+  #others = [];
+  /** The number of members at the last request for `#others`. */
+  #othersRequestedAt;
   #hasEnded = false;
   /** @internal */
   constructor(context, summary) {
@@ -5019,11 +5031,22 @@ var Room = class extends RoomRequests {
    * arrives.
    */
   get peer() {
-    if (this.#summary.kind === "direct" && !this.#isPeerRequested) {
-      this.#isPeerRequested = true;
-      void this.#context.limitPeerRequests(() => this.#findPeer());
+    return this.#summary.kind === "direct" ? this.others?.[0] : void 0;
+  }
+  /**
+   * The members after whom a direct room, or a Matrix room without a title, is named: up to three, without the user.
+   * It is `undefined` for other rooms. The first access starts loading them, as for `peer`.
+   */
+  get others() {
+    const { kind, title, member_count } = this.#summary;
+    if (kind !== "direct" && (title !== void 0 || !this.name.startsWith("matrix:"))) {
+      return void 0;
     }
-    return this.#peer;
+    if (this.#othersRequestedAt !== member_count) {
+      this.#othersRequestedAt = member_count;
+      void this.#context.limitPeerRequests(() => this.#findOthers());
+    }
+    return this.#others;
   }
   /** Loads the newest messages, or the messages around the seq `around`. */
   async load({ around } = {}) {
@@ -5237,17 +5260,18 @@ var Room = class extends RoomRequests {
       view.refresh();
     }
   }
-  async #findPeer() {
+  async #findOthers() {
     if (this.#hasEnded) {
       return;
     }
     try {
-      const path = { room: this.name };
-      const { members } = await this.#context.quorate.get("/v1/rooms/{room}/members", { path });
-      this.#peer = members.find(({ user }) => user !== this.#context.me().user)?.user;
+      const request = { path: { room: this.name }, query: { limit: OTHERS_MAX + 1 } };
+      const { members } = await this.#context.quorate.get("/v1/rooms/{room}/members", request);
+      const others = members.filter(({ user }) => user !== this.#context.me().user);
+      this.#others = others.slice(0, OTHERS_MAX).map(({ user }) => user);
       this.#setSummary({ ...this.#summary });
     } catch {
-      this.#isPeerRequested = false;
+      this.#othersRequestedAt = void 0;
     }
   }
   #setSummary(summary) {
@@ -6311,6 +6335,21 @@ var Notifications = class {
   async setRules(rules) {
     await this.#quorate.put("/v1/me/notifications", { body: rules });
   }
+  /**
+   * Returns the pause, the keywords and the language. A `data` event for `notification-preferences` reports changes.
+   * Needs cluster version 7.
+   */
+  preferences() {
+    return this.#quorate.get("/v1/me/notifications/preferences");
+  }
+  /** Changes the given preferences, and keeps the others. `paused_until: null` ends a pause. */
+  async updatePreferences(patch) {
+    await this.#quorate.patch("/v1/me/notifications/preferences", { body: patch });
+  }
+  /** Returns whether a message notifies the user now, and why. Ask it before you show a notification of your own. */
+  concern(room, seq) {
+    return this.#quorate.get("/v1/rooms/{room}/messages/{seq}/concern", { path: { room, seq } });
+  }
   /** Returns the `applicationServerKey` for `pushManager.subscribe()`. */
   async publicKey() {
     return (await this.#quorate.get("/v1/push/key")).public_key;
@@ -6326,7 +6365,8 @@ var Notifications = class {
       ...destinationOf(target),
       ...typeof options.secret === "string" ? { secret: options.secret } : {},
       ...options.exclusive ? { exclusive: true } : {},
-      ...options.atLeastOnce ? { at_least_once: true } : {}
+      ...options.atLeastOnce ? { at_least_once: true } : {},
+      ...options.allEvents ? { all_events: true } : {}
     };
     await this.#quorate.put("/v1/me/devices/{device}/push", { path: { device }, body });
   }
@@ -6978,6 +7018,7 @@ function describe(error) {
 }
 
 // ../sdk/typescript/src/client/quorate.ts
+var TEST_MAIL_MS = 14e4;
 var WITHOUT_KEY = [
   "/v1/files/{file}/link",
   "/v1/me/confirmation",
@@ -7021,6 +7062,7 @@ var AT_READ_NODE = [
   "POST /v1/rooms/{room}/messages/{seq}/append",
   // These write no log entry.
   "POST /v1/invite-links/preview",
+  "POST /v1/invite-links/recipients",
   "POST /v1/mail/test",
   "POST /v1/me/confirmation/begin",
   "POST /v1/me/passkeys/begin",
@@ -7167,7 +7209,8 @@ var Quorate = class extends Store {
   }
   async #call(method, path, [input = {}]) {
     const request = { ...this.#request(method, path, input), check: input.scope?.check };
-    const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
+    const usualWaitMs = path === "/v1/mail/test" ? TEST_MAIL_MS : 0;
+    const { wait_ms: waitMs = usualWaitMs } = input.body ?? input.query ?? {};
     const { deadlineMs = this.#timeouts.deadlineMs + waitMs, attemptMaxMs } = input;
     const timeouts = { ...this.#timeouts, waitMs, deadlineMs, attemptMaxMs };
     const terms = { isRead: method === "get", deadlineMs, signal: input.signal, scope: input.scope };

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { build } from "esbuild";
+import { LONG } from "../../sdk/typescript/test/until.js";
 
 /** Compiles and imports one of the page's modules. */
 async function load(name) {
@@ -36,7 +37,7 @@ test("links and mentions keep all of a text", async () => {
   );
 });
 
-test("finding links takes a time that is linear in the text", async () => {
+test("finding links takes a time that is linear in the text", LONG, async () => {
   const { findLinks } = await load("../../sdk/react/src/messages/links");
   const start = process.cpuUsage();
   ["a.", "a-", "www.", "http://.", "-_a", "` `` "].forEach((part) => findLinks(part.repeat(65_536 / part.length)));

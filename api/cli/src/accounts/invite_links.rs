@@ -142,6 +142,9 @@ fn row(link: &InviteLink) -> Vec<String> {
         link.rooms.join(" "),
         (link.uses_max).map_or_else(|| link.uses.to_string(), |max| format!("{} of {max}", link.uses)),
         link.expires_in_ms.div_ceil(DAY_MS).to_string(),
-        link.mail.as_ref().map(super::mail::describe_outcome).unwrap_or_default(),
+        link.mail
+            .as_ref()
+            .map(super::mail::describe_outcome)
+            .unwrap_or_default(),
     ]
 }

@@ -143,7 +143,7 @@ async fn send(entries: &[Entry], mut mail: InviteMail, client: &Client, output: 
         }
     }
     first_refusal.map_or(Ok(()), |(error, text)| {
-        let hint = format!("first refused: {text}; {invited} of {} were invited", entries.len());
+        let hint = format!("that was about \"{text}\"; {invited} of {} were invited", entries.len());
         Err(Failure::from(error).with_hint(hint))
     })
 }

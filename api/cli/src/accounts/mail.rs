@@ -198,7 +198,9 @@ impl SetServer {
         (new.host, new.port, new.security) = (self.host, self.port, Some(self.security));
         (new.user, new.sender, new.base_url) = (self.login, self.sender, base_url);
         let read = |file: Option<PathBuf>| file.as_deref().map(read_secret).transpose();
-        (new.password, new.certificate) = (read(self.password_file)?, read(self.certificate)?);
+        let as_pem = |failure: Failure| failure.with_hint("a certificate must be in PEM, not in DER".to_owned());
+        new.password = read(self.password_file)?;
+        new.certificate = read(self.certificate).map_err(as_pem)?;
         let mut oauth = NewMailOauth::default();
         (oauth.token_url, oauth.client_id, oauth.scope) =
             (self.oauth_token_url, self.oauth_client_id, self.oauth_scope);
@@ -271,7 +273,7 @@ fn describe_server(status: &MailStatus) -> Vec<String> {
             pause.retry_at
         ));
     } else if status.unsent > 0 {
-        lines.push("`quorate mail list --state waiting` shows why they wait".to_owned());
+        lines.push("`quorate mail list --state waiting` shows why they wait, from cluster version 7".to_owned());
     }
     if status.paced {
         lines.push("mails are sent slowly, because the server has complained about their rate".to_owned());

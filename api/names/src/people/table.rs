@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use csv::{ReaderBuilder, StringRecord};
 
-use super::{Entry, List, PIECES_MAX, shorten, text};
+use super::{Entry, List, NOT_UTF_8, PIECES_MAX, shorten, text};
 
 /// Of two that give equally many columns, the later one is taken.
 const DELIMITERS: [u8; 4] = [b'|', b',', b';', b'\t'];
@@ -58,6 +58,10 @@ pub(super) fn read(text: &str, column: Option<&str>) -> Result<Option<List>, Str
     let others = columns.iter().filter(|(_, others)| !others.is_subset(addresses));
     let mut columns: Vec<_> = others.map(|(index, _)| heading(*index)).collect();
     if !columns.is_empty() {
+        // With headings that cannot be read, the chosen column could be the managers'.
+        if heading(*chosen).contains(char::REPLACEMENT_CHARACTER) {
+            return Err(NOT_UTF_8.to_owned());
+        }
         columns.insert(0, heading(*chosen));
     }
     let names = name_columns(&head.cells);
@@ -168,8 +172,8 @@ fn name_columns(headings: &StringRecord) -> Vec<usize> {
     match find(&["name", "fullname", "displayname", "姓名", "名字"]) {
         Some(whole) => vec![whole],
         None => [
-            find(&["firstname", "givenname"]),
-            find(&["lastname", "familyname", "surname"]),
+            find(&["firstname", "givenname", "vorname"]),
+            find(&["lastname", "familyname", "surname", "nachname"]),
         ]
         .into_iter()
         .flatten()
@@ -187,7 +191,12 @@ fn entries(row: &Row, column: usize, names: &[usize]) -> Vec<Entry> {
     if !cell.contains('@') {
         let cells: Vec<_> = row.cells.iter().filter(|cell| !cell.is_empty()).collect();
         return vec![match cells.iter().any(|cell| cell.contains('@')) {
-            true => Entry::refused(line, "", &cells.join(", "), "the address is in another column"),
+            true => Entry::refused(
+                line,
+                "",
+                &cells.join(", "),
+                "the column that is read has no address here",
+            ),
             false => Entry::without_address(line, &cells.join(", ")),
         }];
     }

@@ -81,7 +81,7 @@ fn what_is_no_address_is_reported_with_its_line_and_cause() {
         (
             b"Name,Email\nAnn,\n\nBen,ben roy@a.test\nCy,cy@a.test\ndee@a.test,Dee",
             "[line 2: Ann: this has no e-mail address] [line 4: ben roy@a.test: the address has a blank before the @] \
-             cy@a.test [line 6: dee@a.test, Dee: the address is in another column]",
+             cy@a.test [line 6: dee@a.test, Dee: the column that is read has no address here]",
         ),
         (
             b"Name;Email\nJ\xf6rg;joerg@a.test\nUte;ute@m\xfcller.example",
@@ -107,6 +107,7 @@ fn what_is_no_address_is_reported_with_its_line_and_cause() {
             b"Email\nben roy@a.test",
             "[line 2: ben roy@a.test: the address has a blank before the @]",
         ),
+        (b"\xc9\xcf\xbc\xb6,\xd3\xca\xcf\xe4\nboss@a.test,li@a.test", NOT_UTF_8),
         (b"root@localhost", "root@localhost"),
     ] {
         assert_eq!(understood(list), expected);

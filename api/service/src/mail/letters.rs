@@ -80,7 +80,7 @@ pub(super) fn write(
         .then(|| own.digest_is_cut.fill(language, &[("link", &format!("{base}/#/"))]));
     let values: [(&str, &str); 4] = [
         // A name must not end the quotation marks around it.
-        ("name", &isolated(&name.replace(['"', '“', '”', '＂'], "'"))),
+        ("name", &in_own_line(&name.replace(['"', '“', '”', '＂'], "'"))),
         ("link", &format!("{base}/{fragment}")),
         ("until", &until.unwrap_or_default()),
         ("entries", &entries.chain(rest).collect::<String>()),
@@ -135,11 +135,30 @@ fn entry(base: &str, missed: &Missed, wants_text: bool, language: Language) -> S
         _ if shown.sender.is_some() => (&own.message_in_room, in_room()),
         _ => (&own.direct_message, in_room()),
     };
-    let (sender, title) = (isolated(&shown.sender.unwrap_or_default()), isolated(&shown.title));
+    let (sender, title) = (
+        in_own_line(&shown.sender.unwrap_or_default()),
+        in_own_line(&shown.title),
+    );
     let heading = heading.fill(language, &[("sender", &sender), ("title", &title)]);
     let text = match content.event {
         Event::Message | Event::Reminder if *content.body == Body::default() => own.without_text.get(language),
         _ => format!("> {}", shown.text),
     };
     format!("{heading}\n{text}\n{base}/#/{route}\n\n")
+}
+
+/// Prepares a name or a title for one of our own lines, where a link would look like ours.
+fn in_own_line(name: &str) -> String {
+    isolated(&name.replace("://", " "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_brings_neither_a_link_nor_padding_into_our_own_lines() {
+        let name = line("Fay\u{2800}\u{2800}reset at https://a.test/", 64);
+        assert_eq!(in_own_line(&name), "Fay reset at https a.test/");
+    }
 }

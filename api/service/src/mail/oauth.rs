@@ -112,6 +112,10 @@ async fn request(outgoing: &Outgoing, oauth: &Oauth, now_s: u64) -> Result<(Stri
         return Ok((token.to_owned(), life_s.unwrap_or(LIFE_S)));
     }
     let [error, description] = ["error", "error_description"].map(|field| body[field].as_str().unwrap_or_default());
+    let description = match error {
+        "" => "without a token or an OAuth error: check the token URL",
+        _ => description,
+    };
     let secrets = form
         .iter()
         .filter(|(name, _)| ["client_secret", "refresh_token", "assertion"].contains(name));

@@ -20,7 +20,9 @@ pub(crate) fn line(text: &str, chars_max: usize) -> String {
         marks = if is_combining_mark(*sign) { marks + 1 } else { 0 };
         marks <= MARKS_MAX
     });
-    let kept: String = kept.map(|sign| if sign.is_control() { ' ' } else { sign }).collect();
+    // The Braille blank is no white space, but pads a line as well.
+    let is_blank = |sign: char| sign.is_control() || sign == '\u{2800}';
+    let kept: String = kept.map(|sign| if is_blank(sign) { ' ' } else { sign }).collect();
     let mut line = kept.split_whitespace().collect::<Vec<_>>().join(" ");
     cut(&mut line, chars_max);
     line

@@ -92,7 +92,9 @@ async fn a_preview_is_of_the_address_to_which_the_first_link_leads() {
     ];
     for (seq, (text, format, path)) in (1..).zip(cases) {
         let body = json!({"text": text.replace('@', &url), "attributes": {"format": format}});
-        ask(&node, "ann", "POST", "/v1/rooms/den/messages", body).await.expect(201);
+        ask(&node, "ann", "POST", "/v1/rooms/den/messages", body)
+            .await
+            .expect(201);
         let route = format!("/v1/rooms/den/messages/{seq}/previews");
         let preview = async || node.get(&route).await.json()["previews"][0].clone();
         until(async || !preview().await.is_null()).await;

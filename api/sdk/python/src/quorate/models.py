@@ -345,6 +345,7 @@ class Summary(TypedDict):
     attributes: NotRequired[Attributes]
     created_at: str
     created_by: str
+    direct: NotRequired[bool]
     edit_mentions: NotRequired[int]
     encrypted: NotRequired[bool]
     first_seq: int
@@ -1315,6 +1316,7 @@ class Phone(TypedDict):
 
 
 class PushDevice(TypedDict):
+    all_events: NotRequired[bool]
     at_least_once: NotRequired[bool]
     created_at: str
     device: str
@@ -2069,6 +2071,14 @@ class InvitationList(TypedDict):
     invitations: list[Invitation]
 
 
+class MailOutcome(TypedDict):
+    at: str
+    paused: NotRequired[str]
+    reason: NotRequired[str]
+    retry_at: NotRequired[str]
+    state: str
+
+
 InviteRole: TypeAlias = Literal["user", "guest", "admin"]
 
 
@@ -2078,6 +2088,7 @@ class InviteLink(TypedDict):
     email: NotRequired[str]
     expires_in_ms: int
     id: int
+    mail: NotRequired[MailOutcome]
     role: InviteRole
     rooms: list[str]
     uses: int
@@ -2203,14 +2214,30 @@ class LockList(TypedDict):
     next_cursor: NotRequired[str]
 
 
+class MailOauth(TypedDict):
+    client_id: str
+    grant: str
+    scope: NotRequired[str]
+    token_url: str
+
+
+class MailPause(TypedDict):
+    reason: str
+    retry_at: str
+    since: str
+    subject: str
+
+
 class MailRecipient(TypedDict):
     email: str
 
 
 class MailServer(TypedDict):
     base_url: str
+    certificate: NotRequired[str]
     digest_after_ms: int
     host: str
+    oauth: NotRequired[MailOauth]
     port: int
     security: str
     sender: str
@@ -2218,6 +2245,8 @@ class MailServer(TypedDict):
 
 
 class MailStatus(TypedDict):
+    paced: NotRequired[bool]
+    pause: NotRequired[MailPause]
     server: NotRequired[MailServer]
     unsent: int
 
@@ -2297,6 +2326,12 @@ class MentionLookup(TypedDict):
     mentions: list[str]
     omitted: int
     unknown: list[str]
+
+
+class MessageConcern(TypedDict):
+    concern: NotRequired[str]
+    notifies: bool
+    rev: NotRequired[int]
 
 
 class MessageEdit(TypedDict):
@@ -2421,10 +2456,21 @@ class NewLeader(TypedDict):
     leader: int
 
 
+class NewMailOauth(TypedDict):
+    client_id: NotRequired[str]
+    client_secret: NotRequired[str]
+    refresh_token: NotRequired[str]
+    scope: NotRequired[str]
+    service_account: NotRequired[str]
+    token_url: NotRequired[str]
+
+
 class NewMailServer(TypedDict):
     base_url: str
+    certificate: NotRequired[str]
     digest_after_ms: NotRequired[int]
     host: str
+    oauth: NotRequired[NewMailOauth]
     password: NotRequired[str]
     port: NotRequired[int]
     security: NotRequired[str]
@@ -2658,6 +2704,21 @@ class NodeHash(TypedDict):
 
 Nothing: TypeAlias = dict[str, Any]
 
+
+class NotificationPreferences(TypedDict):
+    keywords: list[str]
+    language: NotRequired[str]
+    mail_has_text: bool
+    paused_until: NotRequired[str]
+
+
+class NotificationPreferencesPatch(TypedDict):
+    keywords: NotRequired[list[str]]
+    language: NotRequired[str | None]
+    mail_has_text: NotRequired[bool]
+    paused_until: NotRequired[str | None]
+
+
 QuietHours = TypedDict("QuietHours", {"from": str, "time_zone": str, "to": str})
 
 
@@ -2679,10 +2740,13 @@ class Overview(TypedDict):
 
 
 class OwnEmail(TypedDict):
+    confirmation: NotRequired[MailOutcome]
     confirmed: bool
     digests: bool
     email: NotRequired[str]
     pending: NotRequired[str]
+    undeliverable: NotRequired[str]
+    vouched_by: NotRequired[str]
 
 
 SelfErasure: TypeAlias = Literal["off", "ask_admin", "allowed"]
@@ -2902,6 +2966,7 @@ class WebPush(TypedDict):
 
 
 class PushTarget(TypedDict):
+    all_events: NotRequired[bool]
     at_least_once: NotRequired[bool]
     exclusive: NotRequired[bool]
     phone: NotRequired[Phone]
@@ -2984,6 +3049,38 @@ class ReceiptList(TypedDict):
 
 class Receipts(TypedDict):
     rooms: dict[str, Receipt]
+
+
+class RecentMail(TypedDict):
+    email: NotRequired[str]
+    id: int
+    outcome: MailOutcome
+    purpose: str
+    queued_at: str
+    user: str
+
+
+class RecentMailList(TypedDict):
+    mails: list[RecentMail]
+    next_cursor: NotRequired[str]
+
+
+class RecipientEntry(TypedDict):
+    email: NotRequired[str]
+    line: int
+    name: str
+    problem: NotRequired[str]
+    text: str
+
+
+class RecipientList(TypedDict):
+    columns: list[str]
+    entries: list[RecipientEntry]
+
+
+class RecipientText(TypedDict):
+    column: NotRequired[str]
+    text: str
 
 
 class RecordList(TypedDict):
@@ -3214,6 +3311,7 @@ class SettingChanges(TypedDict):
 
 class TicketSession(TypedDict):
     device: NotRequired[str]
+    invite: NotRequired[str]
     ticket: str
     verifier: NotRequired[str]
 

@@ -38,14 +38,18 @@ const UNWRITTEN: &[(&str, &str)] = &[
         "only for work or lists that are larger than this company's",
     ),
     (
-        "Newcomer Doubts Grants AppCodes OwnSignIn UserMedia Mailbox Predecessors Successor Listener ReplacedReceipts",
+        "Newcomer Doubts Grants AppCodes OwnSignIn UserMedia Predecessors Successor Listener ReplacedReceipts \
+         Preferences HasKeywords",
         "at most one for each user, session or membership",
     ),
     (
         "EndedKeys",
         "one of a bounded size for each user whose key has ended with what it made",
     ),
-    ("MailAccess DeadAddress", "one for the cluster, and at most one for each user"),
+    (
+        "MailAccess DeadAddress",
+        "one for the cluster, and at most one for each user",
+    ),
     ("ErasureRequest", "at most one for each user, until an admin answers it"),
     (
         "AppSession AppBlocks AppSweep",

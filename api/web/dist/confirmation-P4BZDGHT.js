@@ -1,2 +1,0 @@
-/* Built from api/web/src. The licences of the libraries in it are in licences.txt. */
-import{a,b}from"./chunk-CBBOHV4B.js";import"./chunk-ZY6ZETW6.js";import"./chunk-O5JNV3JD.js";import"./chunk-7THXQVAI.js";import"./chunk-ZTY2SUNF.js";import"./chunk-YMUNBQIG.js";import"./chunk-ITV4LRJH.js";import"./chunk-TJABWSOG.js";import"./chunk-P2AIVCCO.js";import"./chunk-2DLO3UL2.js";import"./chunk-RBEB6WYT.js";export{b as Confirm,a as confirmed};
