@@ -8399,6 +8399,8 @@ export interface components {
         "query-name-of-lookUpMentions": string[];
         /** @description The order of the results. `best` prefers short messages and messages that contain the words often. Without words, the order is always `newest`. */
         "query-order": "best" | "newest";
+        /** @description List only the mails in this state. */
+        "query-outcome": "waiting" | "sent" | "refused" | "expired" | "withdrawn";
         /** @description Return the events after this position. By default, only new events are returned. */
         "query-position": string;
         /** @description The `position` of an earlier response. If the service has not changed since that response, the request waits up to `wait_ms` for a change. */
@@ -8437,10 +8439,8 @@ export interface components {
         "query-sender": string;
         /** @description To keep waiting for an unfinished comparison, pass the `index` from its response. You then get the result of that comparison or of a later one. */
         "query-since": number;
-        /** @description List only the mails in this state. */
-        "query-state": "waiting" | "sent" | "refused" | "expired" | "withdrawn";
         /** @description List the deliveries in this state. A hook keeps only the last 100 that were `delivered`. */
-        "query-state-of-listHookDeliveries": "pending" | "failed" | "delivered";
+        "query-state": "pending" | "failed" | "delivered";
         /** @description What you are about to do. `demotion` also stands for a plain deletion and an erasure. `takeover` is like `demotion`, but lists passwords, identities and roles under every policy. */
         "query-step": "removal" | "demotion" | "takeover";
         /** @description The `sub` claim of the identity's JWTs. */
@@ -10040,7 +10040,7 @@ export interface operations {
                 /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
                 /** @description List the deliveries in this state. A hook keeps only the last 100 that were `delivered`. */
-                state?: components["parameters"]["query-state-of-listHookDeliveries"];
+                state?: components["parameters"]["query-state"];
             };
             header?: never;
             path: {
@@ -10528,7 +10528,7 @@ export interface operations {
                 /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
                 level?: components["parameters"]["query-level"];
                 /** @description List only the mails in this state. */
-                state?: components["parameters"]["query-state"];
+                outcome?: components["parameters"]["query-outcome"];
                 /** @description The maximum number of items to return. */
                 limit?: components["parameters"]["query-limit"];
                 /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */

@@ -6,7 +6,7 @@
 //! A failure in the middle of a mail may be the server's or that mail's. The first one pauses all mails. While the
 //! failures stay with one mail or one user, the pauses spare the others. See [`Held`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_state_machine::UserId;
 use quorate_state_machine::accounts::mail::addresses;
@@ -61,6 +61,7 @@ pub(super) struct Schedule {
     retries: BTreeMap<u64, Retry>,
     /// How often a failure in the middle of each mail has caused a pause.
     interruptions: BTreeMap<u64, u32>,
+    singled_out: BTreeSet<u64>,
     /// A pause adds at most one, so the waits bound them.
     suspects: BTreeMap<UserId, Suspect>,
     held: Held,
@@ -78,6 +79,7 @@ impl Schedule {
         let is_unsent = |mail: &u64| unsent.binary_search_by_key(mail, |(mail, _)| *mail).is_ok();
         self.retries.retain(|mail, _| is_unsent(mail));
         self.interruptions.retain(|mail, _| is_unsent(mail));
+        self.singled_out.retain(is_unsent);
         for (mail, row) in unsent {
             if let Some(retry) = row.retry(self.all.turn) {
                 self.retries.entry(*mail).or_insert(retry);
@@ -113,7 +115,7 @@ impl Schedule {
     pub(super) fn ending(&self, unsent: &[Unsent], now_ms: u64) -> Vec<u64> {
         let waits_for_others = |mail: u64, user| {
             let has_failed = self.failures(mail) > 0;
-            let is_cause = has_failed && self.interruptions(mail) >= INTERRUPTIONS_MAX;
+            let is_cause = self.singled_out.contains(&mail);
             (self.all.pause.is_some() && self.is_held(mail, user) && !is_cause) || (self.all.is_paced && !has_failed)
         };
         let ending = unsent.iter().filter(|(mail, row)| {
@@ -165,10 +167,12 @@ impl Schedule {
     /// Returns whether a failure that seems to be the server's counts as this mail's, because it keeps meeting it.
     ///
     /// A server's own words may name a real limit, so they count only once it has taken another mail.
-    pub(super) fn is_singled_out(&self, mail: u64, failure: &Failure, has_progressed: bool) -> bool {
-        failure.is_during_mail
+    pub(super) fn single_out(&mut self, mail: u64, failure: &Failure, has_progressed: bool) -> bool {
+        let is_cause = failure.is_during_mail
             && self.interruptions(mail) >= INTERRUPTIONS_MAX
-            && (has_progressed || failure.code.is_none() || self.failures(mail) > 0)
+            && (has_progressed || failure.code.is_none() || self.singled_out.contains(&mail));
+        self.singled_out.extend(is_cause.then_some(mail));
+        is_cause
     }
 
     /// Begins a pause. `during` is the mail that may be the cause, with its user.
@@ -251,4 +255,26 @@ fn wait_s(waits: [u64; 5], failures: u32) -> u64 {
 fn recipient(address: &str) -> u32 {
     let [a, b, c, d, ..] = addresses::hash(address).0;
     u32::from_be_bytes([a, b, c, d])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_greylisted_mail_is_not_blamed_for_a_later_limit_of_the_account() {
+        let mut schedule = Schedule::default();
+        schedule.defer(1, "ann@a.test", Verdict::Later, 0);
+        let limit = Failure {
+            code: Some(550),
+            is_during_mail: true,
+            ..Failure::new(Verdict::Account, "550 5.4.5 daily limit")
+        };
+        for _ in 0..=INTERRUPTIONS_MAX {
+            assert!(!schedule.single_out(1, &limit, false));
+            schedule.pause(&limit, Some((1, UserId::ROOT)), false, 0);
+        }
+        // Once the server has taken another mail, this one is the cause, and stays so.
+        assert!(schedule.single_out(1, &limit, true) && schedule.single_out(1, &limit, false));
+    }
 }

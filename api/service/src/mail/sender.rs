@@ -263,8 +263,14 @@ impl Sender {
         let Some(mut line) = self.connect(service, &work.setting).await else {
             return Ok(None);
         };
+        let is_new = !self.progress.links.contains_key(&mail);
         let link = self.progress.links.entry(mail).or_insert_with(token::for_mail);
-        let letter = write(service, &work.setting.server, mail, user, link).await;
+        // Below cluster version 7, a token that is added again displaces the others.
+        let adds_token = is_new || work.takes_reports;
+        let letter = write(service, &work.setting.server, mail, user, link, adds_token).await;
+        if is_new && letter.is_err() {
+            self.progress.links.remove(&mail);
+        }
         let Ok(Some(Letter { message, digested })) = letter else {
             self.progress.line = Some(line);
             return letter.map(|_| finish(None));
@@ -275,10 +281,7 @@ impl Sender {
         };
         if let Err(failure) = &mut sent
             && !failure.verdict.is_about_one_mail()
-            && self
-                .progress
-                .schedule
-                .is_singled_out(mail, failure, line.has_progressed)
+            && self.progress.schedule.single_out(mail, failure, line.has_progressed)
         {
             failure.verdict = Verdict::Later;
         }
@@ -433,10 +436,13 @@ async fn write(
     mail: u64,
     user: UserId,
     link: &str,
+    adds_token: bool,
 ) -> Result<Option<Letter>, PushError> {
     let (replica, token) = (&service.replica, token::hash(link));
-    // This may move the end of the link, which the letter names.
-    advance(service, AdvanceMail::AddToken { mail, token }).await?;
+    if adds_token {
+        // This may move the end of the link, which the letter names.
+        advance(service, AdvanceMail::AddToken { mail, token }).await?;
+    }
     let Some((row, name)) = query_at_least(replica, GetUnsentMail(mail), Level::Linearizable, None).await? else {
         return Ok(None);
     };

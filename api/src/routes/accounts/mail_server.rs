@@ -33,8 +33,8 @@ const STATES: [State; 5] = [
     State::Expired,
     State::Withdrawn,
 ];
-const STATE: Parameter = Parameter::optional(
-    "state",
+const OUTCOME: Parameter = Parameter::optional(
+    "outcome",
     || json!({"type": "string", "enum": STATES.map(state_name)}),
     "List only the mails in this state.",
 );
@@ -80,7 +80,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "List recent mails, and what has become of them",
             )
             .description("For admins and root. Newest first. A page may be short although more follow.")
-            .query(&[STATE])
+            .query(&[OUTCOME])
             .errors(&[Code::Forbidden])
             .list(),
             list,
@@ -164,9 +164,9 @@ async fn list(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let (after, limit) = page_params(&params, LIST)?;
     let after = after.map(|mail| cursor::number(&mail)).transpose()?;
-    let state = params.get("state").map(|name| {
+    let state = params.get("outcome").map(|name| {
         let found = STATES.into_iter().find(|state| state_name(*state) == name);
-        found.ok_or_else(|| Problem::bad_request("state must be waiting, sent, refused, expired or withdrawn"))
+        found.ok_or_else(|| Problem::bad_request("outcome must be waiting, sent, refused, expired or withdrawn"))
     });
     let state = state.transpose()?;
     let read = call

@@ -74,7 +74,7 @@ fn query(route: &Route) -> Vec<Case> {
             | "end_grants" => &["yes", "1"],
             "limit" if route.pattern == "/v1/changes" => &["0", "1001", "-1", "ten", "1.0", ""],
             "events" => &["tea", "message,", ""],
-            "state" => &["dead", ""],
+            "state" | "outcome" => &["dead", ""],
             "limit" => &["0", "501", "-1", "ten", "1.0", ""],
             "width" | "height" => &["0", "2049", "-1", ""],
             "link" => &["x", "1.1", ""],

@@ -14,7 +14,7 @@ export function RecentMails({ onRefresh }: { onRefresh: () => void }): VNode {
   const texts = mailTexts();
   const [{ state, cursor }, show] = useState<{ state?: (typeof STATES)[number] | undefined; cursor?: string }>({});
   const loaded = useLoaded(
-    () => chat.quorate.get("/v1/mail/recent", { query: { state, cursor, limit: PAGE } }),
+    () => chat.quorate.get("/v1/mail/recent", { query: { outcome: state, cursor, limit: PAGE } }),
     [state, cursor],
   );
   const { mails, next_cursor: next } = loaded.value ?? {};

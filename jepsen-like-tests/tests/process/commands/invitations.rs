@@ -11,10 +11,9 @@ async fn a_list_is_shown_before_it_is_sent_and_a_refused_address_stops_no_other(
     let run = async |line: &str, code| quorate(&cluster, &line.split(' ').collect::<Vec<_>>(), code).await;
     let server = "127.0.0.1 --port 1 --security none --sender chat@a.test --base-url https://chat.a.test";
     run(&format!("mail set {server}"), 0).await;
-    // An address gets only three invitations a day from one user.
-    for _ in 0..3 {
-        run("invite mail ben@a.test", 0).await;
-    }
+    // An invitation opens no admin's account, so it is refused.
+    run("user create ben --email ben@a.test", 0).await;
+    run("user update ben --role admin", 0).await;
     let file = cluster.folder().join("staff.csv");
     std::fs::write(&file, "Name;Mail\r\nBen;ben@a.test\r\nAnn;\r\nCy;cy@a.test\r\n").unwrap();
     let command = format!("invite mail --file {}", path_str(&file));

@@ -322,7 +322,7 @@ impl Client {
         cursor: Option<&str>,
     ) -> Result<RecentMailList, Error> {
         self.call(LIST_RECENT_MAILS, [])?
-            .query("state", state)
+            .query("outcome", state)
             .page(limit, cursor)
             .await
     }

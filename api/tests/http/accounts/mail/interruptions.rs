@@ -28,7 +28,7 @@ async fn a_mail_that_keeps_failing_holds_up_no_other_and_expires() {
             office.work(2, STEP_S).await;
         }
         office.work(20, STEP_S).await;
-        let expired = office.get("root", "/v1/mail/recent?state=expired").await;
+        let expired = office.get("root", "/v1/mail/recent?outcome=expired").await;
         assert_eq!(expired["mails"].as_array().unwrap().len(), 1, "{failure}");
     }
 }

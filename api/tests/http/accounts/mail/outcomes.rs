@@ -63,10 +63,10 @@ async fn a_refused_recipient_holds_up_nobody_else_and_the_sender_sees_why() {
     assert_eq!(office.seen(|seen| (seen.connections, attempts(seen))), (1, 1));
 
     office.work(10, 60).await;
-    let page = office.get("root", "/v1/mail/recent?state=expired&limit=1").await;
+    let page = office.get("root", "/v1/mail/recent?outcome=expired&limit=1").await;
     assert_eq!(page["mails"][0]["user"], "root");
     let next = format!(
-        "/v1/mail/recent?state=expired&cursor={}",
+        "/v1/mail/recent?outcome=expired&cursor={}",
         page["next_cursor"].as_str().unwrap()
     );
     let mail = &office.get("root", &next).await["mails"][0];
@@ -166,7 +166,7 @@ async fn digests_stop_at_a_dead_address_until_it_is_confirmed_again() {
                 office.work(1, 1).await;
             }
         }
-        let refused = office.get("root", "/v1/mail/recent?state=refused").await;
+        let refused = office.get("root", "/v1/mail/recent?outcome=refused").await;
         assert_eq!(refused["mails"].as_array().unwrap().len(), digests);
         assert_eq!(
             office.get("ann", "/v1/me/email").await["undeliverable"],
