@@ -174,7 +174,9 @@ test("Markdown with scripts, javascript: links and pictures from elsewhere stays
   assert.equal(await shown.nth(-2).locator(".qr-markdown").count(), 0, "a long run of spaces is not parsed");
   assert.equal(await shown.first().textContent(), texts[0]);
   assert.equal(await shown.locator("img, script, iframe, style, svg:not(.qr-icon)").count(), 0);
-  assert.deepEqual(await shown.locator("a").evaluateAll((links) => links.map(({ href }) => href)), [picture]);
+  // HTML is shown as text, in which an address is a link as anywhere else.
+  const links = await shown.locator("a").evaluateAll((all) => all.map((link) => [link.href, link.textContent]));
+  assert.deepEqual(links, [...Array(3).fill([picture, picture]), [picture, "picture"]]);
   assert.equal(await page.evaluate(() => window.wasRun), undefined);
   assert.ok(!requests.includes(picture));
 });
