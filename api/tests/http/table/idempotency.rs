@@ -58,7 +58,11 @@ mod long {
         for mut case in parse(include_str!("rows.txt"), true, world) {
             let (pattern, _) = contract::route_of(document, &case.request.target).unwrap();
             let is_its = |route: &&Route| route.pattern == pattern && route.method == case.request.method;
-            let route = routes.iter().find(is_its).unwrap();
+            // A route that needs a mail server has refusals, but no valid request.
+            let Some(route) = routes.iter().find(is_its) else {
+                assert!(pattern.starts_with("/v1/mail/"), "{pattern}");
+                continue;
+            };
             if route.is_read() {
                 continue;
             }

@@ -163,7 +163,11 @@ mod long {
         for row in parse(include_str!("rows.txt"), true, world) {
             let (pattern, _) = contract::route_of(document, &row.request.target).unwrap();
             let is_its = |route: &&Route| route.pattern == pattern && route.method == row.request.method;
-            let route = routes.iter().find(is_its).unwrap();
+            // A route that needs a mail server has refusals, but no valid request.
+            let Some(route) = routes.iter().find(is_its) else {
+                assert!(pattern.starts_with("/v1/mail/"), "{pattern}");
+                continue;
+            };
             // The page's files ignore the headers of the API.
             if pattern.starts_with("/page/") {
                 continue;
