@@ -37,12 +37,19 @@ test("links and mentions keep all of a text", async () => {
   );
 });
 
-test("finding links takes a time that is linear in the text", LONG, async () => {
+test("finding links takes a time that is linear in the text", async () => {
   const { findLinks } = await load("../../sdk/react/src/messages/links");
   const start = process.cpuUsage();
-  ["a.", "a-", "www.", "http://.", "-_a", "` `` "].forEach((part) => findLinks(part.repeat(65_536 / part.length)));
+  ["a.", "a-", "www.", "a.org/(", "http://."].forEach((part) => findLinks(part.repeat(65_536 / part.length)));
+  assert.ok(process.cpuUsage(start).user < 1e6, "long texts take less than a second");
+});
+
+test("finding links among emphasis, code and brackets takes a linear time too", LONG, async () => {
+  const { findLinks } = await load("../../sdk/react/src/messages/links");
+  const start = process.cpuUsage();
+  ["-_a", "` `` "].forEach((part) => findLinks(part.repeat(65_536 / part.length)));
   // After an unclosed bracket, a text is read again up to 32 times. In quadratic time, each of these takes seconds.
-  ["a.org/(", "http://[", "a.org/b茶"].forEach((part) => findLinks(part.repeat(2000)));
+  ["http://[", "a.org/b茶"].forEach((part) => findLinks(part.repeat(2000)));
   assert.ok(process.cpuUsage(start).user < 1e6, "long texts take less than a second");
 });
 

@@ -161,6 +161,11 @@ function endOf(text: string, start: number, around: Surroundings): number {
 
   for (; at < text.length; at += previous.length) {
     const sign = String.fromCodePoint(text.codePointAt(at) ?? 0);
+    // Most signs are small letters. Only an `h` can end a link, because it can begin the next one.
+    if (sign >= "a" && sign <= "z" && sign !== "h") {
+      previous = sign;
+      continue;
+    }
     const isUnspaced = sign > "\x7f" && is(IS_UNSPACED);
     if ("([{".includes(sign)) {
       if (brackets.push(at) > DEPTH_MAX || (part === "host" && !(sign === "[" && "/@".includes(previous)))) {

@@ -1,2 +1,0 @@
-/* Built from api/web/src. The licences of the libraries in it are in licences.txt. */
-import{b as a}from"./chunk-CNSP7TNU.js";import"./chunk-RDZRL4SW.js";import"./chunk-T7XOLZBA.js";import"./chunk-HZKNUBD4.js";import"./chunk-LREP2YJF.js";import"./chunk-F37VKQP4.js";import"./chunk-Q2LQZPZB.js";import"./chunk-YMUNBQIG.js";import"./chunk-53J23NNT.js";import"./chunk-TJABWSOG.js";import"./chunk-JJS2AA33.js";import"./chunk-2DLO3UL2.js";import"./chunk-RBEB6WYT.js";export{a as Security};
