@@ -95,8 +95,15 @@ for (const name of (await readdir(at("public"))).sort()) {
 }
 const parts = [...files.keys()].sort();
 
-const html = await readFile(at("src/index.html"), "utf8");
-files.set("index.html", Buffer.from(html.replace("app.js", script.name).replace("app.css", style.name)));
+// Only readers of Chinese load its texts.
+const loadedLater = Object.entries(script.outputs)
+  .flatMap(([path, { entryPoint }]) => (entryPoint ? basename(path) : []))
+  .filter((name) => name !== script.name && !name.startsWith("texts-zh-"));
+const html = (await readFile(at("src/index.html"), "utf8"))
+  .replace("app.js", script.name)
+  .replace("app.css", style.name)
+  .replace('"quorate-parts" content=""', `"quorate-parts" content="${loadedLater.sort().join(" ")}"`);
+files.set("index.html", Buffer.from(html));
 
 const hash = createHash("sha256");
 ["index.html", ...parts].forEach((name) => hash.update(files.get(name)));

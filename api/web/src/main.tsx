@@ -4,25 +4,16 @@
 // which preserves focus, selection and scroll position, and it inserts user content only as text nodes. The chat's
 // components come from @quorate/react, and run on Preact through `preact/compat`.
 
-import {
-  type Navigation,
-  NavigationContext,
-  SelectPersonContext,
-  UiContext,
-  hasFiles,
-  preloadParts,
-} from "@quorate/react/internal";
+import { type Navigation, NavigationContext, SelectPersonContext, UiContext, hasFiles } from "@quorate/react/internal";
 import { render } from "preact";
 import { App } from "./app.js";
-import { open, showNotice, ui } from "./chat.js";
+import { chat, mayReach, open, showNotice, ui } from "./chat.js";
 import { TrialNotice } from "./cluster/trial.js";
+import { preloadParts } from "./offline/preload.js";
 import { watchVersion } from "./offline/version.js";
 import { Profile } from "./parts.js";
 import { hrefOf } from "./routing/route.js";
 import { loadTexts, t } from "./texts.js";
-
-/** By this time the first view has loaded what it shows. */
-const PRELOAD_DELAY_MS = 5000;
 
 // Refuse drops outside a conversation, because the browser would replace the page with the file.
 addEventListener("dragover", (event) => {
@@ -52,15 +43,28 @@ function start(): void {
     document.body,
   );
   watchVersion();
-  // Scripts come only from the page's own node. Without the worker's copy, a part could not load after that node died.
-  setTimeout(() => {
-    if (!("serviceWorker" in navigator && navigator.serviceWorker.controller)) {
-      void preloadParts();
-    }
-  }, PRELOAD_DELAY_MS);
+  followNodes();
+  preloadParts();
 }
 
-loadTexts().then(start, () => {
-  start();
-  showNotice(t.languageFailed);
-});
+/** A page that a proxy has served stays with the proxy. The code is loaded now, while the page's node still runs. */
+function followNodes(): void {
+  const { following } = chat.quorate;
+  if (following && mayReach(location.origin)) {
+    import("./nodes/follow.js").then(
+      (part) => {
+        part.followNodes(following);
+      },
+      () => undefined,
+    );
+  }
+}
+
+if (location.search.startsWith("?hand-over=")) {
+  void import("./nodes/hand-over.js").then(({ arrive }) => arrive());
+} else {
+  loadTexts().then(start, () => {
+    start();
+    showNotice(t.languageFailed);
+  });
+}

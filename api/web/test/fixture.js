@@ -90,3 +90,9 @@ export async function hold(page, url) {
   await page.route(url, (route) => released.then(() => route.continue()));
   return release;
 }
+
+/** Reloads the page so that it seems to have a copy. It then loads each part only when that is needed. */
+export async function loadNothingAhead(page) {
+  await page.addInitScript(() => Object.defineProperty(window.navigator.serviceWorker, "controller", { value: {} }));
+  await page.reload();
+}

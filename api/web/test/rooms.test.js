@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LONG, eventually } from "../../sdk/typescript/test/until.js";
-import { checkAppearance, useFixture } from "./fixture.js";
+import { checkAppearance, loadNothingAhead, useFixture } from "./fixture.js";
 
 const fixture = useFixture();
 
@@ -212,8 +212,13 @@ test("messages are pinned, quoted, linked and answered with any emoji, and a lon
   await room.send({ text: "As I said, see example.org/tea.", reply_to: 60 });
   const permissions = ["clipboard-read", "clipboard-write"];
   const page = await fixture.open(t, eve, "#/room/archive", { ...NARROW_CHINESE, permissions });
-  const emojiScripts = [];
-  page.on("request", (request) => /\/page\/(?:picker|data)-/.test(request.url()) && emojiScripts.push(request.url()));
+  await loadNothingAhead(page);
+  await page.locator(".qr-tools button").first().waitFor();
+  const scripts = [];
+  page.on(
+    "request",
+    (request) => request.resourceType() === "script" && scripts.push(request.url().replace(/^.*\/|-\w+\.js$/g, "")),
+  );
   const field = page.getByRole("textbox");
 
   assert.equal(await message(page, "As I said").locator(".qr-text a").getAttribute("href"), "https://example.org/tea");
@@ -242,7 +247,11 @@ test("messages are pinned, quoted, linked and answered with any emoji, and a lon
   await room.redact(62);
   await page.getByRole("link", { name: "回复 eve: 此消息已删除。" }).waitFor();
 
-  assert.deepEqual(emojiScripts, []);
+  assert.deepEqual(
+    scripts.splice(0),
+    ["rich-text"],
+    "the first key loads the converter for pastes, and nothing else loads",
+  );
   await room.react(401, "👍");
   await message(page, "As I said").hover();
   await button(page, "添加表情回应").click();
@@ -251,7 +260,7 @@ test("messages are pinned, quoted, linked and answered with any emoji, and a lon
   await page.keyboard.type("拇指向上\n");
   // The picker's emoji is the same reaction as the toolbar's, so choosing it takes that one back.
   await page.locator(".qr-reactions").waitFor({ state: "detached" });
-  assert.ok(emojiScripts.length > 0);
+  assert.ok(scripts.length > 0);
 
   await openMenuOf(page, "As I said");
   await choose(page, "复制链接");

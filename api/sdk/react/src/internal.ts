@@ -43,7 +43,7 @@ export { withoutOverrides } from "./ui/bidi.js";
 export { copyText } from "./ui/clipboard.js";
 export { Confirm, Dialog, FormDialog } from "./ui/dialog.js";
 export { Icon } from "./ui/icons.js";
-export { lazy, lazyDialog, preloadParts } from "./ui/lazy.js";
+export { lazy, lazyDialog } from "./ui/lazy.js";
 export { moveFocus, updateTabStop } from "./ui/list-navigation.js";
 export { LoadStatus, type Loaded, useLoaded } from "./ui/loaded.js";
 export { MenuButton, MenuItem } from "./ui/menu.js";

@@ -1,9 +1,11 @@
 // The parts of the page that are loaded when they are opened.
 
 import assert from "node:assert/strict";
+import { readdir } from "node:fs/promises";
 import { test } from "node:test";
 import { LONG, eventually } from "../../../sdk/typescript/test/until.js";
-import { checkAppearance, useFixture } from "../fixture.js";
+import { checkAppearance, loadNothingAhead, useFixture } from "../fixture.js";
+import { DIST } from "../page-proxy.js";
 
 const fixture = useFixture();
 const SCRIPTS = "**/page/*.js";
@@ -15,16 +17,13 @@ async function open(t, user) {
   return fixture.open(t, chat, `#/room/${user}`);
 }
 
-async function hasLoaded(page, part) {
-  const urls = await page.evaluate(() => window.performance.getEntriesByType("resource").map(({ name }) => name));
-  return urls.some((url) => url.includes(`/page/${part}-`));
-}
+const resourcesOf = (page) =>
+  page.evaluate(() => window.performance.getEntriesByType("resource").map(({ name }) => name));
+const hasLoaded = async (page, part) => (await resourcesOf(page)).some((url) => url.includes(`/page/${part}-`));
 
 test("a dialog, a view and a panel that fail to load say so, and load at the next attempt", LONG, async (t) => {
   const page = await open(t, "ada");
-  // A page that seems to have a copy loads nothing ahead.
-  await page.addInitScript(() => Object.defineProperty(window.navigator.serviceWorker, "controller", { value: {} }));
-  await page.reload();
+  await loadNothingAhead(page);
   await page.locator("main textarea").waitFor();
   const visit = (hash) => () => page.evaluate((hash) => (window.location.hash = hash), hash);
   await page.route(SCRIPTS, (route) => route.abort());
@@ -50,15 +49,27 @@ test("a dialog, a view and a panel that fail to load say so, and load at the nex
 test("a page without a copy loads its parts ahead, so that they open after its node died", LONG, async (t) => {
   const { root } = fixture.cluster;
   await root.post("/v1/users", { body: { user: "c.v", display_name: "Cora Valdés" } });
-  const page = await open(t, "bo");
+  const chat = await fixture.newUser(t, "bo");
+  await chat.join("bo", { create: true });
+  const page = await fixture.open(t, chat, "#/room/bo");
   await root.put("/v1/rooms/{room}/members/{user}", { path: { room: "bo", user: "c.v" }, body: {} });
-  for (const part of ["panels", "typed-mentions"]) {
-    await eventually(() => hasLoaded(page, part), `${part} is loaded`);
-  }
+  const parts = (await readdir(DIST)).filter((name) => /^(?!highlighter-|texts-zh-).*-\w{8}\.js$/.test(name));
+  const hasAll = async () => {
+    const urls = await resourcesOf(page);
+    return parts.every((name) => urls.some((url) => url.endsWith(name)));
+  };
+  await eventually(hasAll, "all parts are loaded");
   await page.route(SCRIPTS, (route) => route.abort());
   await page.locator("main textarea").fill("@Cora, look");
   await page.keyboard.press("Enter");
   await page.locator(".is-sent mark", { hasText: "@Cora Valdés" }).waitFor();
+  await page.keyboard.type("#b");
+  await page.getByRole("option", { name: "bo" }).waitFor();
+  await page.locator("main textarea").fill("/remind me to call Ben in 20 minutes");
+  await page.keyboard.press("Enter");
+  await eventually(async () => (await chat.reminders()).length === 1, "the reminder is set");
+  await page.getByRole("button", { name: "Insert an emoji" }).click();
+  await page.getByRole("button", { name: "grinning face", exact: true }).click();
   await page.getByTitle("Settings").click();
   await page.getByLabel("Name that others see").waitFor();
 });

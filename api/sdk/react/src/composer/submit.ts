@@ -7,7 +7,7 @@ import { hasCodes, loadCodes, replaceCodes } from "../emoji/codes.js";
 import { htmlOf } from "../markdown/html.js";
 import { type Dialect, dialectOf, formatOf, hasFormatting, parse, proseOf, withSlackMarks } from "../markdown/parse.js";
 import { type Groups, groupsIn } from "../mentions/groups.js";
-import { lazyDialog, preloaded } from "../ui/lazy.js";
+import { lazyDialog } from "../ui/lazy.js";
 import { roomsIn } from "../rooms/references.js";
 import { draftIdOf, draftKey } from "./drafts.js";
 import { type Audience, EVERYBODY, EVERYBODY_NAMES, type Resolved, resolveEdit, resolveMentions } from "./mentions.js";
@@ -18,7 +18,7 @@ const WAIT_MS = 5000;
 const CONFIRMED_MEMBERS_MIN = 6;
 
 const ReachDialog = lazyDialog(async () => (await import("./reach-dialog.js")).ReachDialog);
-const loadTypedMentions = preloaded(() => import("../people/typed-mentions.js"));
+const loadTypedMentions = () => import("../people/typed-mentions.js");
 
 /** The newest message of each room that may still be waiting. The next one must not overtake it. */
 const waiting = new WeakMap<Room, Promise<unknown>>();

@@ -10,29 +10,13 @@ const QUIET_MS = 300;
 /** Stands in for a part that has not loaded. It gets the part's properties, and a status to show as `children`. */
 type Frame<P> = ComponentType<P & { children: ReactNode }>;
 
-const loaders: (() => Promise<unknown>)[] = [];
-
-/** Loads all lazy components, so that they still open if their server dies. One that fails loads when it is shown. */
-export async function preloadParts(): Promise<void> {
-  // The loop also visits the components that the loaded parts declare.
-  for (const load of loaders) {
-    await load().catch(() => undefined);
-  }
-}
-
-/** Adds `load` to what `preloadParts` calls, and returns it. */
-export function preloaded<T>(load: () => Promise<T>): () => Promise<T> {
-  loaders.push(load);
-  return load;
-}
-
 /** Returns a component that shows the one which `load` returns. A failure is shown, and can be tried again. */
 export function lazy<P extends object>(
   load: () => Promise<ComponentType<P>>,
   Frame: Frame<P> = Bare,
 ): (properties: P) => ReactNode {
   let Part: ComponentType<P> | undefined;
-  const loadPart = preloaded(async () => (Part ??= await load()));
+  const loadPart = async () => (Part ??= await load());
 
   return function Lazy(properties) {
     const [attempt, setAttempt] = useState(0);
