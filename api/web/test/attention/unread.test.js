@@ -46,4 +46,43 @@ describe("what is unread", LONG, () => {
     await page.goBack();
     await page.getByText("You have read everything.").waitFor();
   });
+
+  test("the view shows a keyword first, until it is deleted", async (t) => {
+    const [eli, fay] = [await fixture.newUser(t, "eli"), await fixture.newUser(t, "fay")];
+    await eli.notifications.updatePreferences({ keywords: ["outage"] });
+    const room = await fay.create({ room: "ops", kind: "public", members: ["eli"] });
+    await each(35, () => room.send("Chatter"));
+    const page = await fixture.open(t, eli, "#/unread", DESKTOP);
+    await page.getByRole("link", { name: "30 more unread" }).waitFor();
+    const { seq } = await room.send("An outage");
+    await room.send({ text: "@eli look", mentions: ["eli"] });
+    const texts = page.locator(".qr-unread .qr-text");
+    const shows = (first) =>
+      eventually(async () => (await texts.allTextContents()).join() === first + ",Chatter".repeat(5), first);
+    await shows("An outage,@eli look");
+    await page.getByRole("link", { name: "30 more unread" }).waitFor();
+    await room.redact(seq);
+    await shows("@eli look");
+  });
+
+  test("reading a room does not load the mentions of the others again", async (t) => {
+    const [gus, hal] = [await fixture.newUser(t, "gus"), await fixture.newUser(t, "hal")];
+    const rooms = {};
+    for (const room of ["one", "two", "three"]) {
+      rooms[room] = await hal.create({ room, kind: "public", members: ["gus"] });
+      await rooms[room].send({ text: `In ${room}`, mentions: room === "three" ? [] : ["gus"] });
+    }
+    const page = await fixture.open(t, gus, "#/unread", DESKTOP);
+    const links = page.locator(".qr-unread .qr-card + a", { hasText: /^Show/ });
+    await eventually(async () => (await links.count()) === 2, "both mentions are shown");
+    let loads = 0;
+    page.on("request", (request) => (loads += Number(request.url().includes("/v1/me/mentions"))));
+    for (const room of ["three", "two"]) {
+      await page.getByRole("button", { name: `Mark as read: ${room}` }).click();
+      await page.getByText(`In ${room}`).waitFor({ state: "detached" });
+    }
+    await rooms.two.send({ text: "Again", mentions: ["gus"] });
+    await page.locator(".qr-card:has-text('Again') + a").waitFor();
+    assert.deepEqual([loads, await links.count()], [1, 2]);
+  });
 });

@@ -8,14 +8,12 @@ import { destinationOf } from "../rooms/sections.js";
 import { LoadStatus, useLoaded } from "../ui/loaded.js";
 import { useShowMore } from "../ui/show-more.js";
 import { AttentionBadge } from "./badge.js";
+import { useFlaggedMessages, useUnreadMentions } from "./urgent-messages.js";
 
-/** A room shows this many of its unread mentions, and as many of its first unread messages. */
+/** A room shows this many each of its unread mentions, its flagged messages, and its first unread messages. */
 const MESSAGES_MAX = 5;
 /** They are looked for among this many messages, because replies in threads lie between them. */
 const PAGE = 30;
-/** The newest unread mentions of all rooms are loaded, in up to this many pages. Older ones are not shown first. */
-const MENTION_PAGES_MAX = 10;
-const MENTION_PAGE = 50;
 
 export interface UnreadListProps {
   /** Called with the name of the room that the user opens. */
@@ -24,7 +22,7 @@ export interface UnreadListProps {
   children?: ReactNode;
 }
 
-/** The rooms that need attention, urgent ones first, each with its mentions and first unread messages. It marks nothing. */
+/** The rooms that need attention, urgent ones first, each with its urgent and first unread messages. It marks nothing. */
 export function UnreadList({ onSelect, children }: UnreadListProps): ReactNode {
   const { t } = useUi();
   const { chat, me } = useChat();
@@ -53,37 +51,6 @@ export function UnreadList({ onSelect, children }: UnreadListProps): ReactNode {
   return onSelect ? <NavigationContext.Provider value={{ go }}>{list}</NavigationContext.Provider> : list;
 }
 
-/** Returns the unread mentions of all rooms, oldest first. */
-function useUnreadMentions(): Message[] {
-  const { chat } = useUi();
-  const count = chat.attention.rooms.reduce((sum, room) => sum + room.mentions + room.threadMentions, 0);
-  const { value = [], reload } = useLoaded(async () => {
-    const found: Message[] = [];
-    let cursor: string | undefined;
-    for (let pages = 0; pages === 0 ? count > 0 : cursor && pages < MENTION_PAGES_MAX; pages++) {
-      const page = await chat.quorate.mentions.list({ unread: true, limit: MENTION_PAGE, cursor });
-      found.push(...page.mentions.map(({ message }) => message));
-      cursor = page.next_cursor;
-    }
-    return found.reverse();
-  }, [chat, count]);
-  useEffect(() => {
-    const changed = ({ room, seq }: { room: string; seq: number }) => {
-      if (value.some((one) => one.room === room && one.seq === seq)) {
-        reload();
-      }
-    };
-    // The counts fall before the node has the read marker.
-    const stops = [chat.on("edit", changed), chat.on("read", reload)];
-    return () => {
-      for (const stop of stops) {
-        stop();
-      }
-    };
-  }, [chat, value]);
-  return value;
-}
-
 function Entry({ room, mentions }: { room: Room; mentions: Message[] }): ReactNode {
   const ui = useUi();
   const { chat, t, titleOf, runAction } = ui;
@@ -101,6 +68,9 @@ function Entry({ room, mentions }: { room: Room; mentions: Message[] }): ReactNo
       observer.disconnect();
     };
   }, []);
+  const flagged = useFlaggedMessages(room, wasSeen ? MESSAGES_MAX : 0);
+  const urgent = [...new Map([...mentions, ...flagged].map((one) => [one.seq, one])).values()];
+  urgent.sort((one, other) => one.seq - other.seq);
   const { read, first_unread = read + 1, marked_unread = Infinity } = room.summary;
   const from = Math.min(room.unread > 0 ? first_unread : Infinity, marked_unread);
   const markRead = () => {
@@ -111,7 +81,7 @@ function Entry({ room, mentions }: { room: Room; mentions: Message[] }): ReactNo
   };
   const [title, replies] = [titleOf(room), Math.max(room.threadUnread, room.threadMentions)];
   // Each thread gets one link, to its first flagged reply.
-  const flagged = chat.attention
+  const threads = chat.attention
     .flaggedReplies(room)
     .filter(({ thread }, index, all) => all.findIndex((one) => one.thread === thread) === index);
   return (
@@ -127,15 +97,15 @@ function Entry({ room, mentions }: { room: Room; mentions: Message[] }): ReactNo
           {t.markAsRead}
         </button>
       </header>
-      {mentions.map((message) => (
+      {urgent.map((message) => (
         <Fragment key={message.seq}>
           <MessageCard message={message} />
           <ShowMessage message={message} />
         </Fragment>
       ))}
       {from < Infinity
-        && (wasSeen ? <Messages room={room} from={from} above={mentions} /> : <p className="qr-hint">{t.loading}</p>)}
-      {flagged.map(({ seq, thread }) => (
+        && (wasSeen ? <Messages room={room} from={from} above={urgent} /> : <p className="qr-hint">{t.loading}</p>)}
+      {threads.map(({ seq, thread }) => (
         <Link key={thread} className="qr-link" to={{ room: room.name, side: thread, at: seq }}>
           {t.keywordInThread}
         </Link>

@@ -1,4 +1,4 @@
-import type { Chat, MentionQuery, Message } from "@quorate/client";
+import type { Message } from "@quorate/client";
 import { type ReactNode, useEffect, useRef, useState } from "react";
 import { useChat } from "../context/hooks.js";
 import { Link } from "../context/navigation.js";
@@ -6,42 +6,13 @@ import { useUi } from "../context/ui.js";
 import { MessageCard } from "../messages/message-card.js";
 import { ThreadBadges } from "../messages/thread-badges.js";
 import { LoadStatus, useLoaded } from "../ui/loaded.js";
+import { type Item, loadItems } from "./pages.js";
 
 const PAGE = 25;
-/** After this many empty pages in a row, the list shows an empty page, from which the user can go on. */
-const EMPTY_PAGES_MAX = 10;
 
 export interface InboxProps {
   /** If set, each entry has a button that passes its message. For a thread, that is the first message. */
   onSelect?: (message: Message) => void;
-}
-
-interface Item {
-  message: Message;
-  unread: number;
-  mentions: number;
-  /** Set for a thread. */
-  replies?: number;
-}
-
-type Page = [items: Item[], nextCursor: string | undefined];
-
-/** Loads the next page that has items. A node limits the work for one page, so it can return an empty one. */
-async function load(chat: Chat, isThreads: boolean, query: MentionQuery): Promise<Page> {
-  let [items, cursor] = await loadOne(chat, isThreads, query);
-  for (let empty = 1; items.length === 0 && cursor && empty < EMPTY_PAGES_MAX; empty++) {
-    [items, cursor] = await loadOne(chat, isThreads, { ...query, cursor });
-  }
-  return [items, cursor];
-}
-
-async function loadOne({ quorate }: Chat, isThreads: boolean, query: MentionQuery): Promise<Page> {
-  if (isThreads) {
-    const { threads, next_cursor } = await quorate.mentions.threads(query);
-    return [threads, next_cursor];
-  }
-  const { mentions, next_cursor } = await quorate.mentions.list(query);
-  return [mentions.map(({ message, unread }) => ({ message, unread: 0, mentions: Number(unread) })), next_cursor];
 }
 
 /** The user's mentions and followed threads of all rooms, one page at a time. */
@@ -56,7 +27,7 @@ export function Inbox({ onSelect }: InboxProps): ReactNode {
   const loaded = useLoaded(async () => {
     const request: typeof latest.current = {};
     latest.current = request;
-    const page = me && (await load(chat, isThreads, { unread, cursor: cursors.at(-1), limit: PAGE }));
+    const page = me && (await loadItems(chat, isThreads, { unread, cursor: cursors.at(-1), limit: PAGE }));
     request.items = page?.[0];
     return page;
   }, [

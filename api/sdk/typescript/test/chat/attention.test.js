@@ -49,6 +49,8 @@ test("mentions, direct messages and flags are urgent, and marking all as read le
   ]);
   assert.deepEqual([attention.urgent, attention.unread, rooms.keyword.summary.first_unread], [4, 5, 1]);
 
+  assert.deepEqual(attention.flaggedMessages(rooms.keyword), [1]);
+
   await ada.room("keyword").redact(1);
   await until(me, () => rooms.keyword.summary.first_unread === 2);
   assert.equal(attention.of(rooms.keyword).level, "unread");

@@ -111,6 +111,13 @@ export class Attention {
     }
   }
 
+  /** The seqs of the flagged messages outside threads that are unread, oldest first. */
+  flaggedMessages(room: Room): number[] {
+    return (this.#flags.get(room) ?? [])
+      .flatMap(({ seq, thread }) => (thread === undefined && seq > room.summary.read ? seq : []))
+      .sort((one, other) => one - other);
+  }
+
   /** The flagged replies that are unread in their threads, oldest first. */
   flaggedReplies(room: Room): { seq: number; thread: number }[] {
     return (this.#flags.get(room) ?? [])
