@@ -3,7 +3,7 @@
 import { Calls, type FeedEvents, type IncomingCall, type Message, type Room } from "@quorate/client";
 import { Observable, hasNote, namesIn } from "@quorate/react/internal";
 import { chime, isSeen, isSoundEnabled } from "../attention/sound.js";
-import { chat, nameOf, showNotice, summaryOf, titleOf } from "../chat.js";
+import { chat, nameOf, showNotice, summaryOf, titleOf, ui } from "../chat.js";
 import { type Route, navigate, hrefOf } from "../routing/route.js";
 import { localStore } from "../storage.js";
 import { language, t } from "../texts.js";
@@ -124,7 +124,7 @@ function namesLoaded(people: readonly (number | string)[], room?: Room): Promise
     };
     const check = () => {
       const others = room && !isWithOne(room) ? room.others : undefined;
-      const missing = [...people, ...(others ?? [])].filter((one) => !chat.person(one));
+      const missing = [...people, ...(others ?? [])].filter((one) => !ui.personOf(one));
       if (missing.length === 0 && others?.length !== 0) {
         finish();
       }

@@ -185,4 +185,17 @@ describe("people by name", LONG, () => {
     await page.getByText("1 message is shown").waitFor();
     assert.equal(await page.locator(".results strong").textContent(), "Ray Ng");
   });
+
+  test("a mention from before a rename shows the person, also in a forward, and opens their card", async (t) => {
+    await add("m.lund", "Maja Holm");
+    const uma = await fixture.newUser(t, "uma");
+    const room = await uma.create({ room: "history", kind: "group", members: ["m.lund"] });
+    const { seq } = await room.send({ text: "Ask @m.lund", mentions: ["m.lund"] });
+    await uma.forward({ room: "history", seq }, "history");
+    await fixture.cluster.root.patch("/v1/users/{user}", { path: { user: "m.lund" }, body: { user: "m.holm" } });
+    const page = await fixture.open(t, uma, "#/room/history");
+    await page.locator(".qr-forwarded mark", { hasText: "@Maja Holm" }).waitFor();
+    await button(page, "@Maja Holm").first().click();
+    await page.getByRole("dialog").getByText("@m.holm", { exact: true }).waitFor();
+  });
 });

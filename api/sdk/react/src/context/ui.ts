@@ -49,12 +49,18 @@ export function createUi(
     unreadMarks = false,
     customEmoji = false,
     shownNames = false,
+    keepUnsent = false,
   }: Options = {},
 ) {
   const { chat } = state;
 
-  const personOf = (idOrName: number | string | undefined) =>
-    idOrName === undefined ? undefined : chat.person(idOrName);
+  /** With `shownNames`, a former user name also finds its person. */
+  const personOf = (idOrName: number | string | undefined) => {
+    if (shownNames && typeof idOrName === "string") {
+      return chat.personByAnyName(idOrName);
+    }
+    return idOrName === undefined ? undefined : chat.person(idOrName);
+  };
 
   /**
    * Returns a user's display name, or the user name if that is blank. Returns `fallback` if the profile is still loading
@@ -97,6 +103,7 @@ export function createUi(
     unreadMarks,
     customEmoji,
     shownNames,
+    keepUnsent,
     get language() {
       return locale.language;
     },
@@ -106,6 +113,7 @@ export function createUi(
     ...timeFormats(locale),
     ...fileFormats(locale, (user) => nameOf(user, user)),
     errorText: (error: unknown) => errorText(error, locale),
+    personOf,
     nameOf,
     fullNameOf,
 

@@ -54,13 +54,13 @@ export function Forwarded({ message }: { message: Message }): ReactNode {
 }
 
 function Original({ original, forward }: { original: ForwardedMessage; forward: Message }): ReactNode {
-  const { chat, t, components, shownNames, fullNameOf, titleOf, dayOf, timeOf } = useUi();
+  const { chat, t, components, shownNames, personOf, fullNameOf, titleOf, dayOf, timeOf } = useUi();
   const own = useOwnTexts();
   const { MessageText: Text = MessageText, MessageFiles: Files = MessageFiles } = components;
   const { sender, sender_id, sent_at, attributes, files, room, seq, thread } = original;
   const [text, name] = [commentOf(original.text), fullNameOf(sender_id, sender)];
   const names = useMemo(() => (shownNames ? namesIn(text) : []), [shownNames, text]);
-  const people = names.filter((one) => chat.person(one));
+  const people = names.filter((one) => personOf(one));
   const mentions = useMemo(() => (people.length > 0 ? { mentions: people } : {}), [people.join()]);
   const known = room === undefined ? undefined : chat.room(room);
   const shown = { room: forward.room, seq: forward.seq, rev: forward.rev, kind: "text", sender, sender_id, sent_at };

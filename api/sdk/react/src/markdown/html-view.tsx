@@ -99,10 +99,10 @@ function render({ name, attributes, children }: HtmlElement, scope: Scope): Reac
 /** Nodes remove the id from a link to a user. So the link means the one mentioned user who has its label as a name. */
 function MatrixMention(properties: { label: string; users: readonly string[]; children: ReactNode }): ReactNode {
   const { label, users, children } = properties;
-  const { chat, shownNames } = useUi();
+  const { chat, shownNames, personOf } = useUi();
   useStore(shownNames ? chat : undefined);
   const isLabel = (name?: string) => name?.toLowerCase() === label.trim().replace(/^@/u, "").toLowerCase();
-  const [user, other] = users.filter((one) => shownNames && [one, chat.person(one)?.display_name].some(isLabel));
+  const [user, other] = users.filter((one) => shownNames && [one, personOf(one)?.display_name].some(isLabel));
   return user && !other ? <Mention user={user}>{children}</Mention> : <mark dir="auto">{children}</mark>;
 }
 

@@ -17,12 +17,13 @@ export function Mention(properties: Properties): ReactNode {
 
 /** The mention stays as written if it is a group's, or if the user cannot see that profile. */
 function Named({ user, children }: Properties): ReactNode {
-  const { chat, clearNameOf } = useUi();
+  const { chat, personOf, clearNameOf } = useUi();
   useStore(chat);
+  const person = personOf(user);
   return (
     <PersonButton user={user}>
-      <mark dir="auto" title={`@${user}`}>
-        {chat.person(user) ? `@${clearNameOf(user, user)}` : children}
+      <mark dir="auto" title={`@${person?.user ?? user}`}>
+        {person ? `@${clearNameOf(user, user)}` : children}
       </mark>
     </PersonButton>
   );

@@ -12,9 +12,8 @@ interface Properties {
 
 /** Makes a name a button, if the app handles the click and the user can see that person's profile. */
 export function PersonButton({ user, isTabStop = true, children }: Properties): ReactNode {
-  const { chat } = useUi();
+  const person = useUi().personOf(user);
   const select = useContext(SelectPersonContext);
-  const person = user === undefined ? undefined : chat.person(user);
   if (!select || !person) {
     return children;
   }

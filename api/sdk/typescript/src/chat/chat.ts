@@ -168,6 +168,11 @@ export class Chat extends Store {
     return this.#view.people.get(idOrName);
   }
 
+  /** Like `person()`, for a name in a mention or another stored text. It also finds a user who has been renamed since. */
+  personByAnyName(name: string): User | undefined {
+    return this.#view.people.getByAnyName(name);
+  }
+
   /** The profiles that `person()` has loaded. It is the same array until one changes. */
   get knownPeople(): readonly User[] {
     return this.#view.people.all;
@@ -205,6 +210,7 @@ export class Chat extends Store {
   /** Closes the connection and ends all timers, but stays signed in. Call `resume()` to reconnect. */
   close(): void {
     this.#connection.close();
+    this.quorate.following?.rest();
   }
 
   /** Returns a room that the user is a member of, and loads it if it is not in memory. */

@@ -9,6 +9,9 @@ const PROFILES_MAX = 5000;
 /** The maximum number of users that one request can look up. */
 const LOOKUP_MAX = 100;
 
+/** Begins the key of a name that may be a former one. No name contains it. */
+const FORMER = "/";
+
 type Key = string | number;
 
 interface Profile {
@@ -52,6 +55,11 @@ export class People {
       this.#queued.add(key);
     }
     return profile.user;
+  }
+
+  /** Like `get`, but also finds a user by a former name. */
+  getByAnyName(name: string): User | undefined {
+    return this.get(name) ?? this.get(FORMER + name);
   }
 
   apply(event: EventOf<"user">["data"]): void {
@@ -98,16 +106,26 @@ export class People {
   readonly #loadQueued = coalesce(async () => {
     const queued = [...this.#queued];
     this.#queued.clear();
-    for (let start = 0; start < queued.length; start += LOOKUP_MAX) {
-      const keys = queued.slice(start, start + LOOKUP_MAX);
-      const name = keys.filter((key) => typeof key === "string");
-      const id = keys.filter((key) => typeof key === "number");
+    const former = queued.filter((key): key is string => typeof key === "string" && key.startsWith(FORMER));
+    const current = queued.filter((key) => typeof key === "number" || !key.startsWith(FORMER));
+    await this.#loadInBatches(current, (keys) => this.#findCurrent(keys));
+    const found = former.filter((key) => this.#profiles.get(key.slice(FORMER.length))?.user);
+    found.forEach((key) => this.#profiles.delete(key));
+    const missing = former.filter((key) => this.#profiles.has(key));
+    await this.#loadInBatches(missing, (keys) => this.#findFormer(keys.map((key) => key.slice(FORMER.length))));
+    while (this.#profiles.size > PROFILES_MAX) {
+      const [oldest] = this.#profiles.keys();
+      this.#profiles.delete(oldest ?? "");
+    }
+    this.#changed();
+  });
+
+  async #loadInBatches<K extends Key>(all: K[], find: (keys: K[]) => Promise<(User | undefined)[]>): Promise<void> {
+    for (let start = 0; start < all.length; start += LOOKUP_MAX) {
+      const keys = all.slice(start, start + LOOKUP_MAX);
       try {
-        const { users } = await this.#quorate.get("/v1/users", { query: { name, id } });
-        for (const key of keys) {
-          const user = users.find((one) => one.id === key || one.user === key);
-          this.#profiles.set(key, { user, isStale: false });
-        }
+        const users = await find(keys);
+        keys.forEach((key, index) => this.#profiles.set(key, { user: users[index], isStale: false }));
       } catch (error) {
         // Retry on the next use of each profile, unless the request was refused.
         for (const key of keys) {
@@ -115,10 +133,22 @@ export class People {
         }
       }
     }
-    while (this.#profiles.size > PROFILES_MAX) {
-      const [oldest] = this.#profiles.keys();
-      this.#profiles.delete(oldest ?? "");
+  }
+
+  async #findCurrent(keys: Key[]): Promise<(User | undefined)[]> {
+    const name = keys.filter((key) => typeof key === "string");
+    const id = keys.filter((key) => typeof key === "number");
+    const { users } = await this.#quorate.get("/v1/users", { query: { name, id } });
+    return keys.map((key) => users.find((one) => one.id === key || one.user === key));
+  }
+
+  /** An answer does not say which name found a user. So a list that finds somebody is halved until one name is left. */
+  async #findFormer(names: string[]): Promise<(User | undefined)[]> {
+    const { users } = await this.#quorate.get("/v1/users", { query: { name: names } });
+    if (names.length === 1 || users.length === 0) {
+      return names.map(() => users[0]);
     }
-    this.#changed();
-  });
+    const half = names.length >> 1;
+    return [...(await this.#findFormer(names.slice(0, half))), ...(await this.#findFormer(names.slice(half)))];
+  }
 }

@@ -93,3 +93,19 @@ test("a typing report that reaches no node is given up after its interval", asyn
   room.setTyping();
   await assert.rejects(put.mock.calls[0].result, { detail: /^no answer within 3 s/ });
 });
+
+test("former names find their users only on request, and unknown names share one request", async (t) => {
+  const ann = await newUser(t, cluster.urls);
+  for (const user of ["eve", "joe"]) {
+    await cluster.root.post("/v1/users", { body: { user } });
+    await cluster.root.patch("/v1/users/{user}", { path: { user }, body: { user: `${user}.new` } });
+  }
+  const find = (names) => names.map((name) => ann.personByAnyName(name)?.user);
+  await until(ann, () => find(["joe", "nobody", "eve.new", "eve"]).join() === "joe.new,,eve.new,eve.new");
+  assert.equal(ann.person("eve"), undefined);
+
+  const profiles = hold(t, ann, "/v1/users");
+  profiles.release();
+  await until(ann, () => find(["joe.new", ...TEN.map((number) => `nobody-${number}`)])[0]);
+  assert.equal(profiles.count, 2);
+});
