@@ -46,4 +46,32 @@ export function testDrafts(app) {
     assert.equal(await composer.inputValue(), "");
     assert.equal(await page.locator(".qr-message").count(), 0);
   });
+
+  test("without `keepUnsent`, leaving ends an edit, a click closes a dialog, and no draft is shown", async (t) => {
+    const { room, page, composer } = await openOwnRoom(t, "plain");
+    const other = await app.newUser(t, "plain-other");
+    await (await other.create({ room: "plain-yard", kind: "group", members: ["plain"] })).send("Rude");
+    await room.send("Frist");
+    const visit = async (name, text) => {
+      await page.evaluate((name) => (window.location.hash = name), name);
+      await page.locator(".is-sent", { hasText: text }).waitFor();
+    };
+    await visit("plain", "Frist");
+    await composer.press("ArrowUp");
+    await page.getByLabel("Edit the message").fill("First");
+    await visit("plain-yard", "Rude");
+
+    await page.locator(".is-sent").hover();
+    await page.getByRole("button", { name: "More", exact: true }).click();
+    await page.getByRole("menuitem", { name: /^Report/ }).click();
+    await page.getByRole("dialog").getByRole("textbox").fill("It is rude");
+    await page.mouse.click(2, 2);
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+
+    await visit("plain", "Frist");
+    await page.getByLabel("Message to plain").fill("Unsent");
+    await room.archive();
+    await page.getByText("archived").waitFor();
+    assert.equal(await page.getByRole("textbox").count(), 0);
+  });
 }

@@ -31,7 +31,9 @@ export function Editor({ room, message }: { room: Room; message: StoredMessage }
   }, []);
   const change = (changed: string) => {
     setText(changed);
-    state.unsavedEdits.set(room, { seq: message.seq, thread: message.thread, text: changed });
+    if (ui.keepUnsent) {
+      state.unsavedEdits.set(room, { seq: message.seq, thread: message.thread, text: changed });
+    }
   };
   const close = () => {
     state.unsavedEdits.delete(room);

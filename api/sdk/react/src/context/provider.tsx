@@ -59,6 +59,11 @@ export interface QuorateProviderProps {
   customEmoji?: boolean;
   /** Whether mentions take and show people's display names, and `@channel` and `@everyone` work. Default false. */
   shownNames?: boolean;
+  /**
+   * Whether an unfinished edit waits during a visit to another room, a dialog with typed text ignores a click beside it,
+   * and the draft of a room that takes no more messages is shown for copying. Default false.
+   */
+  keepUnsent?: boolean;
   /** Where drafts are kept. With `localStorage` they outlive the tab. Default `sessionStorage`. */
   drafts?: Storage;
   /** Makes the names of senders buttons. It gets the user's id, for example to show a `ProfileCard`. */
@@ -83,6 +88,7 @@ export function QuorateProvider({
   unreadMarks,
   customEmoji,
   shownNames,
+  keepUnsent,
   drafts,
   onSelectPerson,
   children,
@@ -107,6 +113,7 @@ export function QuorateProvider({
           unreadMarks,
           customEmoji,
           shownNames,
+          keepUnsent,
         },
       ),
     [
@@ -125,6 +132,7 @@ export function QuorateProvider({
       unreadMarks,
       customEmoji,
       shownNames,
+      keepUnsent,
     ],
   );
   return (

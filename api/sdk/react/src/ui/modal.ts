@@ -4,10 +4,11 @@ import { useLayoutEffect } from "./layout-effect.js";
 
 /**
  * Returns the attributes that make a `<dialog>` modal while it is rendered. The browser traps the focus in it, and
- * restores the focus afterwards. Escape closes it. So does a click on the backdrop, unless typed text would be lost.
+ * restores the focus afterwards. Escape closes it. So does a click on the backdrop, unless `keepUnsent` is on and
+ * typed text would be lost.
  */
 export function useModal() {
-  const { close } = useUi();
+  const { close, keepUnsent } = useUi();
   const ref = useRef<HTMLDialogElement>(null);
   const typedIn = useRef(new Set<HTMLInputElement>());
   useLayoutEffect(() => {
@@ -30,7 +31,7 @@ export function useModal() {
     },
     onInput: ({ target }: SyntheticEvent<HTMLDialogElement>) => {
       const field = target as HTMLInputElement;
-      if (field.matches(":read-write:not([type=search])")) {
+      if (keepUnsent && field.matches(":read-write:not([type=search])")) {
         typedIn.current.add(field);
       }
     },
