@@ -1,7 +1,8 @@
 // Finds the rooms for `references.tsx`. It is loaded at its first use.
 
 import { type Chat, QuorateError, type RoomInfo } from "@quorate/client";
-import { textsOf } from "../composer/tools/texts.js";
+import type { ReactNode } from "react";
+import { useToolTexts } from "../composer/tools/texts.js";
 import type { Ui } from "../context/ui.js";
 import { withoutOverrides } from "../ui/bidi.js";
 import { Icon } from "../ui/icons.js";
@@ -78,13 +79,16 @@ export function optionsOf(ui: Ui, typed: string, others: readonly RoomInfo[]) {
           <>
             <span className="qr-room-sign">{isPrivate ? <Icon name="lock" /> : "#"}</span>
             <span className="qr-name">
-              <bdi>{title}</bdi>{" "}
-              <small>{isPrivate ? textsOf(ui).privateLink(room) : title !== room && `#${room}`}</small>
+              <bdi>{title}</bdi> <small>{isPrivate ? <PrivateNote room={room} /> : title !== room && `#${room}`}</small>
             </span>
           </>
         ),
       }))
   );
+}
+
+function PrivateNote({ room }: { room: string }): ReactNode {
+  return useToolTexts().privateLink(room);
 }
 
 function fold(text: string): string {

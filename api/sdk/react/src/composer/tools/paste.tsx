@@ -1,5 +1,4 @@
 import { type ReactNode, useEffect, useState } from "react";
-import { useUi } from "../../context/ui.js";
 import { endsInCode } from "../../markdown/typed.js";
 import { IconButton } from "../../ui/icons.js";
 import { useLayoutEffect } from "../../ui/layout-effect.js";
@@ -7,7 +6,7 @@ import { replaceIn } from "../formatting.js";
 import { excessOf } from "../text-limit.js";
 import { link, pastedLink, span } from "./formats.js";
 import { type Form, type Pasted, formsOf, languageOf } from "./pasted.js";
-import { textsOf } from "./texts.js";
+import { useToolTexts } from "./texts.js";
 import type { ToolsProps } from "./tools.js";
 
 const loadConverter = () => import("./rich-text.js");
@@ -15,7 +14,7 @@ const LABELS = { rich: "pastedRich", text: "pastedText", code: "pastedCode" } as
 
 /** Converts what is pasted into the field, says how, and offers the other forms. */
 export function Paste({ field, text }: ToolsProps): ReactNode {
-  const t = textsOf(useUi());
+  const t = useToolTexts();
   const [last, setLast] = useState<Pasted & { start: number }>();
 
   useLayoutEffect(() => {

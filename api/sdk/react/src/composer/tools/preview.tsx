@@ -3,7 +3,7 @@ import { type ReactNode, useEffect, useState } from "react";
 import { useUi } from "../../context/ui.js";
 import { MessageText } from "../../messages/message-text.js";
 import { changeOf, messageOf } from "../submit.js";
-import { textsOf } from "./texts.js";
+import { useToolTexts } from "./texts.js";
 import type { ToolsProps } from "./tools.js";
 
 /** The preview follows once the user has stopped typing for this long, because mentions take a request. */
@@ -13,7 +13,7 @@ const PAUSE_MS = 120;
 export function Preview({ target, text, dialect, edited }: ToolsProps): ReactNode {
   const ui = useUi();
   const { MessageText: Text = MessageText } = ui.components;
-  const t = textsOf(ui);
+  const t = useToolTexts();
   const [message, setMessage] = useState<RoomMessage>();
   const typed = text.trim();
 

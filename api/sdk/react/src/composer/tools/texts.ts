@@ -1,6 +1,7 @@
 // The texts of the rich composer. They load with it.
 
-import type { Ui } from "../../context/ui.js";
+import { useMemo } from "react";
+import { useUi } from "../../context/ui.js";
 
 const en = {
   formatting: "Formatting",
@@ -46,13 +47,9 @@ const zh: typeof en = {
 
 export type ToolTexts = typeof en;
 
-/** The last result. Each key renders the tools, and copying all texts takes longer than that. */
-let last: { from: Ui["t"]; language: string; texts: ToolTexts & Ui["t"] } | undefined;
-
 /** An app's own texts replace these. */
-export function textsOf({ language, t }: Ui) {
-  if (last?.from !== t || last.language !== language) {
-    last = { from: t, language, texts: { ...(language.startsWith("zh") ? zh : en), ...t } };
-  }
-  return last.texts;
+export function useToolTexts() {
+  const { language, t } = useUi();
+  // Each key renders the tools, and copying all texts takes longer than that.
+  return useMemo(() => ({ ...(language.startsWith("zh") ? zh : en), ...t }), [language, t]);
 }

@@ -2,7 +2,6 @@
 
 import type { StoredMessage } from "@quorate/client";
 import { type KeyboardEvent as ReactKeyboardEvent, type ReactNode, type RefObject, useState } from "react";
-import { useUi } from "../../context/ui.js";
 import type { Dialect } from "../../markdown/parse.js";
 import { endsInCode } from "../../markdown/typed.js";
 import { useLayoutEffect } from "../../ui/layout-effect.js";
@@ -14,7 +13,7 @@ import type { Target } from "../submit.js";
 import { type Format, bullets, codeBlock, continuation, link, numbers, quote, span } from "./formats.js";
 import { Paste } from "./paste.js";
 import { Preview } from "./preview.js";
-import { textsOf } from "./texts.js";
+import { useToolTexts } from "./texts.js";
 
 export interface ToolsProps {
   target: Target;
@@ -88,7 +87,7 @@ const selectionOf = (area: HTMLTextAreaElement) => ({
 
 export function Tools(props: ToolsProps): ReactNode {
   const { field, dialect, edited } = props;
-  const t = textsOf(useUi());
+  const t = useToolTexts();
   const [showsPreview, setShowsPreview] = useState(() => storage("localStorage")?.getItem(SHOWS_PREVIEW) === "yes");
   /** The formats at the caret, as one digit for each button. */
   const [active, setActive] = useState("");
