@@ -47,8 +47,8 @@ describe("a person in 200 rooms", LONG, () => {
         await me.schedule(place.name, { text: "Too late" }, new Date(Date.now() + 3_600_000));
         const [{ name: client_id }] = await me.scheduled();
         await page.getByRole("link", { name: "Scheduled messages (1)" }).waitFor();
-        await me.schedule(place.name, { text: "Too late", client_id }, new Date(Date.now() + 4000));
-        await place.archive();
+        // The message is due at once, and quotes one that does not exist.
+        await me.schedule(place.name, { text: "Too late", client_id, reply_to: 99 });
       };
       const invite = async () => {
         await ada.quorate.post("/v1/rooms", { body: { room: `secret-${name}`, kind: "group" } });
