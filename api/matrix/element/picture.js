@@ -1,4 +1,4 @@
-// Takes the picture in README.md: one room of the running demo, in Element and in the page that the nodes serve.
+// Takes the picture in docs/MATRIX.md: one room of the running demo, in Element and in the page that the nodes serve.
 
 import { fileURLToPath } from "node:url";
 import { openPage, startBrowser } from "../../web/test/browser.js";
@@ -20,6 +20,7 @@ try {
   await ada.getByLabel("User name").fill("ada");
   await ada.getByLabel("Password").fill("tea for ada");
   await press(ada, "Sign in");
+  await press(ada, "Not now");
   await ada.getByRole("link", { name: /night-shift/ }).click();
 
   await ben.say("I am writing from Element.");

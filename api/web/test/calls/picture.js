@@ -17,7 +17,7 @@ test("the picture of a call", async (t) => {
       pages.push(
         await fixture.open(t, chat, room, {
           probe: { size: { width: 480, height: 270, frameRate: 2 } },
-          viewport: { width: 1200, height: 720 },
+          viewport: { width: 1200, height: 760 },
         }),
       );
     }

@@ -54,6 +54,7 @@ test("README: a bot in ten lines answers people in their browser, and goes on wi
   };
   await ask(1);
   if (process.env.EXAMPLES_PICTURES) {
+    await page.getByRole("button", { name: "Not now" }).click();
     // Nodes that have just started may be slow.
     await page.getByText("Connected again.").waitFor({ state: "detached" });
     await page.screenshot({ path: `${process.env.EXAMPLES_PICTURES}/bot.png` });
