@@ -177,6 +177,11 @@ test("each kind of wrong operator is explained in Chinese", LONG, async (t) => {
     await fixture.cluster.root.post("/v1/users", { body: { user, display_name: "李伟" } });
   }
   const page = await fixture.open(t, lan, "#/search", { locale: "zh-CN" });
+  // The page must not depend on the node's wording.
+  await page.route("**/v1/search?*", async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({ response, json: { ...(await response.json()), detail: "Other words" } });
+  });
   for (const [typed, problem] of [
     ["from:zed", '没有找到叫 "zed" 的人。'],
     ["in:#attic", '没有找到叫 "attic" 的聊天室。'],

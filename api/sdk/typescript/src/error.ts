@@ -31,6 +31,8 @@ export class QuorateError extends Error {
    * `getJwt` failed.
    */
   readonly sessionFault?: SessionFault | undefined;
+  /** For a wrong operator of a search: the `reason`, and what was typed. With it, an app can word the error itself. */
+  readonly search?: Problem["search"];
 
   constructor(
     problem: Pick<Problem, "detail"> & Partial<Problem> & { sessionFault?: SessionFault },
@@ -46,6 +48,7 @@ export class QuorateError extends Error {
     this.cause = problem.cause ?? undefined;
     this.retryAfterMs = retryAfterMs;
     this.sessionFault = problem.sessionFault;
+    this.search = problem.search;
   }
 }
 
@@ -79,7 +82,7 @@ export function withOutcome(error: unknown, outcome: QuorateError["outcome"]): u
   if (!(error instanceof QuorateError)) {
     return error;
   }
-  const { code, status, detail, requestId, retryable, cause, sessionFault } = error;
-  const problem = { code, status, detail, request_id: requestId, retryable, cause, outcome } as Problem;
+  const { code, status, detail, requestId, retryable, cause, search, sessionFault } = error;
+  const problem = { code, status, detail, request_id: requestId, retryable, cause, search, outcome } as Problem;
   return new QuorateError({ ...problem, sessionFault }, error.retryAfterMs);
 }

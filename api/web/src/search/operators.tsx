@@ -1,3 +1,4 @@
+import type { QuorateError } from "@quorate/client";
 import type { VNode } from "preact";
 import { language } from "../texts.js";
 
@@ -19,22 +20,25 @@ const zh: typeof en = {
   "on:": "当天：on:yesterday",
 };
 
-/** Nodes explain a wrong operator only in English. */
-const PROBLEMS_ZH: readonly (readonly [RegExp, string])[] = [
-  [/^\w+: found nobody called (.*)/su, "没有找到叫 $1 的人。"],
-  [/^in: found no room called (.*)/su, "没有找到叫 $1 的聊天室。"],
-  [/^in: found no direct messages with (.*)/su, "你和 $1 没有私聊。"],
-  [/^(".*") has several matches\. Write one of these: (.*)/su, "$1 有多个匹配项，请改用其中之一：$2"],
-  [/^(\w+:) needs .*/su, "$1 后面的内容无效，请参照下面的示例。如需搜索这个词本身，请加上引号。"],
-  [/^-.* is not possible.*/su, "搜索无法排除消息。如需搜索这个词本身，请加上引号。"],
-  [/^(\w+:) is not possible.*/su, "不支持 $1，请参照下面的示例。如需搜索这个词本身，请加上引号。"],
-  [/^a search takes only one (.*)/su, "每次搜索只能使用一个 $1"],
-];
+const QUOTE_IT_ZH = "如需搜索这个词本身，请加上引号。";
 
-/** Returns a node's explanation of a wrong operator in the page's language. An unknown one stays as it is. */
-export function operatorProblem(detail: string): string {
-  const known = language.value === "zh" && PROBLEMS_ZH.find(([pattern]) => pattern.test(detail));
-  return known ? detail.replace(...known) : detail;
+/** Returns the explanation of a wrong operator in the page's language. The node's own is in English. */
+export function operatorProblem({ search, detail }: QuorateError): string {
+  if (language.value !== "zh" || !search) {
+    return detail;
+  }
+  const { reason, operator, value, choices = [] } = search;
+  const problems: Partial<Record<string, string>> = {
+    unknown_person: `没有找到叫 "${value}" 的人。`,
+    unknown_room: `没有找到叫 "${value}" 的聊天室。`,
+    no_direct_chat: `你和 ${value} 没有私聊。`,
+    ambiguous: `"${value}" 有多个匹配项，请改用其中之一：${choices.join(", ")}`,
+    bad_value: `${operator}: 后面的内容无效，请参照下面的示例。${QUOTE_IT_ZH}`,
+    negation: `搜索无法排除消息。${QUOTE_IT_ZH}`,
+    unsupported: `不支持 ${operator}:，请参照下面的示例。${QUOTE_IT_ZH}`,
+    repeated: `每次搜索只能使用一个 ${operator}:`,
+  };
+  return problems[reason] ?? detail;
 }
 
 /** Lists the operators that the node reads. A click adds one to the search text. */

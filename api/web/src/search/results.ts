@@ -61,7 +61,7 @@ export function useResults(query: SearchQuery): State & { load: (before?: Search
       })
       .catch((error: unknown) => {
         if (error instanceof QuorateError && error.code === "invalid") {
-          update({ problem: operatorProblem(error.detail), isWrong: true });
+          update({ problem: operatorProblem(error), isWrong: true });
           return;
         }
         // The address may name a sender or a room that is gone. Show that as no results.
