@@ -17,6 +17,14 @@ const otherNodes = nodeUrls.split(" ").filter((url) => url.startsWith(`${locatio
 export const canReachNodes = otherNodes.length > 0;
 export const nodes = [location.origin, ...otherNodes];
 
+export function isSameOrigin(one: string, other: string): boolean {
+  const normal = (url: string) => new URL(url).origin.replace("//localhost:", "//127.0.0.1:");
+  return normal(one) === normal(other);
+}
+
+/** Returns whether the page's Content-Security-Policy names this node. */
+export const mayReach = (url: string): boolean => otherNodes.some((node) => isSameOrigin(node, url));
+
 /** Makes the client start with the node that served the page. Other nodes need a CORS preflight for each new path. */
 let isFirst = true;
 function random(): number {
@@ -27,6 +35,7 @@ function random(): number {
 
 export const chat = new Chat({
   nodes,
+  followCluster: canReachNodes && mayReach,
   storage: localStore,
   outbox: localStore,
   // A message that waits may meet a room that has been encrypted since.
@@ -63,6 +72,7 @@ export const ui = createUi(
     unreadMarks: true,
     customEmoji: true,
     shownNames: true,
+    keepUnsent: true,
   },
 );
 export const {
