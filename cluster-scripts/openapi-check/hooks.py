@@ -51,6 +51,20 @@ def inherit_exceptions(context, raw_schema):
                 refused["transact"] += refused.get(operation["operationId"], [])
 
 
+@schemathesis.hook("before_load_schema")
+def close_as_in_requests(context, raw_schema):
+    """An object that may gain fields in an answer still has only its known fields in a request."""
+    pending = [raw_schema["components"]["schemas"]]
+    while pending:
+        value = pending.pop()
+        if isinstance(value, list):
+            pending += value
+        elif isinstance(value, dict):
+            if value.get("x-quorate-closed-in-requests"):
+                value["additionalProperties"] = False
+            pending += value.values()
+
+
 def event_schema(name, data):
     text = {
         "type": "string",

@@ -14,6 +14,9 @@ const SCHEMAS: [(&str, &str); 4] = [
 ///
 /// Each choice repeats the common fields, because openapi-python-client cannot combine `allOf` with choices. It uses
 /// the titles as class names, and refuses a field of a choice that is an object without a `$ref`.
+///
+/// The known events form a `oneOf` of their own, because a generated client in Go compares the event only there. It
+/// tries the choices of an `anyOf` in alphabetical order, so `known` comes before `other`.
 pub(super) fn type_data(schemas: &mut Map<String, Value>, events: &Map<String, Value>) {
     let known: Vec<&String> = events.keys().collect();
     for (name, tag) in SCHEMAS {
@@ -25,6 +28,8 @@ pub(super) fn type_data(schemas: &mut Map<String, Value>, events: &Map<String, V
             choice["title"] = json!(format!("{name} {event}"));
             choice["properties"][tag] = json!({"type": "string", "const": event});
             choice["properties"]["data"] = data.clone();
+            // A client in Go would otherwise check the data's patterns, which a later version may widen.
+            choice["properties"]["data"]["x-go-custom-tag"] = json!(r#"validate:"-""#);
             choices.push(choice);
         }
         // Without this choice, a generated client would fail on a whole page that has one new event.
@@ -35,7 +40,7 @@ pub(super) fn type_data(schemas: &mut Map<String, Value>, events: &Map<String, V
         other["properties"]["data"] = json!({"$ref": "#/components/schemas/NoData"});
         other["if"]["properties"][tag] = json!({"enum": known});
         other["then"] = json!({"required": ["gone"]});
-        choices.push(other);
+        let choices = json!([{"title": format!("{name} known"), "oneOf": choices}, other]);
         schemas.insert(name.to_owned(), json!({"description": description, "anyOf": choices}));
     }
 }

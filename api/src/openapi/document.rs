@@ -8,8 +8,8 @@ use http::header;
 use quorate_service::error::Kind;
 use serde_json::{Map, Value, json};
 
-use super::parameters;
 use super::schemas::Schemas;
+use super::{generators, parameters};
 use crate::http::operation::{BodyKind, Content, Operation, REDIRECT, ResponseSpec, RouteKind};
 use crate::http::problem::KindExt;
 
@@ -44,7 +44,7 @@ pub(super) fn generate(operations: &[Arc<Operation>]) -> Value {
         "requestBody": {"required": true, "content": {"application/json": {"schema": writer.schemas.hook_event()}}},
         "responses": {"2XX": {"description": "The change counts as delivered."}},
     });
-    json!({
+    let mut document = json!({
         "openapi": "3.1.0",
         "info": {
             "title": "Quorate",
@@ -70,7 +70,9 @@ pub(super) fn generate(operations: &[Arc<Operation>]) -> Value {
                 },
             },
         },
-    })
+    });
+    generators::prepare(&mut document);
+    document
 }
 
 struct Writer {
@@ -236,7 +238,8 @@ impl Writer {
             "description": about.join("; "),
             "headers": self.headers(&headers),
             "content": {"application/problem+json": {"schema": {
-                "allOf": [self.schemas.problem()],
+                // With `allOf`, openapi-generator would make a numbered copy of `Problem` that refuses new fields.
+                "oneOf": [self.schemas.problem()],
                 "properties": {"code": {"enum": codes}, "status": {"const": status}},
             }}},
         });

@@ -20,7 +20,7 @@ fn at_depth(schema: &Value, document: &Value, depth: usize) -> Value {
     if depth == 0 {
         return Value::Null;
     }
-    if let Some(choice) = schema["anyOf"].get(0) {
+    if let Some(choice) = schema["anyOf"].get(0).or(schema["oneOf"].get(0)) {
         return at_depth(choice, document, depth - 1);
     }
     match schema["type"].as_str() {

@@ -4,6 +4,7 @@
 mod changes;
 mod document;
 mod example;
+mod generators;
 mod page;
 mod parameters;
 mod schemas;

@@ -1,6 +1,7 @@
 //! Renders the OpenAPI document as a single HTML page, without scripts or external resources.
 
 use std::fmt::Write;
+use std::slice;
 
 use serde_json::{Map, Value};
 
@@ -181,6 +182,7 @@ impl<'a> Page<'a> {
             ));
             // A change has a titled choice for each event. The last choice has the common fields.
             let choices = schema["anyOf"].as_array().into_iter().flatten();
+            let choices = choices.flat_map(|one| one["oneOf"].as_array().map_or(slice::from_ref(one), Vec::as_slice));
             let events: Vec<&Value> = choices.filter(|choice| choice["title"].is_string()).collect();
             let fields = events.last().copied().unwrap_or(schema);
             let required: Vec<&str> = fields["required"].as_array().into_iter().flatten().map(text).collect();
@@ -219,7 +221,8 @@ impl<'a> Page<'a> {
             return format!("<a href=\"#schema-{name}\">{name}</a>");
         }
         if let Some(choices) = schema["anyOf"].as_array().or(schema["oneOf"].as_array()) {
-            let choices: Vec<String> = choices.iter().map(|choice| self.type_of(choice)).collect();
+            let mut choices: Vec<String> = choices.iter().map(|choice| self.type_of(choice)).collect();
+            choices.dedup();
             return choices.join(" or ");
         }
         if let Some(words) = schema["enum"].as_array() {

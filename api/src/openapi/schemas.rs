@@ -5,7 +5,7 @@ use quorate_client::wire::change_data::ChangeData;
 use quorate_client::wire::schema::NUMBER_MAX;
 use quorate_service::error::Kind;
 use schemars::generate::{SchemaGenerator, SchemaSettings};
-use schemars::transform::{RecursiveTransform, ReplaceBoolSchemas, Transform, transform_subschemas};
+use schemars::transform::{RecursiveTransform, transform_subschemas};
 use schemars::{JsonSchema, Schema};
 use serde_json::{Map, Value, json};
 
@@ -38,15 +38,11 @@ impl Schemas {
     }
 
     pub(super) fn for_request(&mut self, schema: SchemaOf) -> Value {
-        let mut schema = schema(&mut self.requests);
-        for_generators(&mut schema);
-        schema.into()
+        schema(&mut self.requests).into()
     }
 
     pub(super) fn for_response(&mut self, schema: SchemaOf) -> Value {
-        let mut schema = schema(&mut self.answers);
-        for_generators(&mut schema);
-        schema.into()
+        schema(&mut self.answers).into()
     }
 
     pub(super) fn for_type<T: JsonSchema>(&mut self) -> Value {
@@ -80,7 +76,6 @@ impl Schemas {
             } else {
                 without_defaults(schema);
             }
-            for_generators(schema);
         }
         let events = change_data["properties"].as_object().expect("a struct has properties");
         changes::type_data(&mut all, events);
@@ -97,46 +92,6 @@ impl Schemas {
         }
         all
     }
-}
-
-/// Rewrites the forms that generators of clients refuse or misread. The schema allows the same values afterwards.
-fn for_generators(schema: &mut Schema) {
-    let mut true_as_object = ReplaceBoolSchemas::default();
-    true_as_object.skip_additional_properties = true;
-    true_as_object.transform(schema);
-    RecursiveTransform(with_items).transform(schema);
-    RecursiveTransform(one_enum).transform(schema);
-}
-
-/// Gives `items` to an array that has none.
-fn with_items(schema: &mut Schema) {
-    if schema.get("type").is_some_and(|one| one == "array") && schema.get("items").is_none() {
-        schema.insert("items".to_owned(), json!({}));
-    }
-}
-
-/// Turns a choice of words into one `enum`. Schemars writes such a choice if a variant has a doc comment.
-fn one_enum(schema: &mut Schema) {
-    let Some(choices) = schema.get("oneOf").and_then(Value::as_array).cloned() else {
-        return;
-    };
-    if choices.iter().any(|choice| choice["type"] != "string") {
-        return;
-    }
-    let own = schema.get("description").and_then(Value::as_str);
-    let mut about: Vec<String> = own.map(str::to_owned).into_iter().collect();
-    let mut words: Vec<Value> = Vec::new();
-    for choice in &choices {
-        words.extend(choice["enum"].as_array().into_iter().flatten().cloned());
-        words.extend(choice.get("const").cloned());
-        if let (Some(word), Some(text)) = (choice["const"].as_str(), choice["description"].as_str()) {
-            about.push(format!("`{word}`: {text}"));
-        }
-    }
-    schema.remove("oneOf");
-    schema.insert("type".to_owned(), json!("string"));
-    schema.insert("enum".to_owned(), Value::Array(words));
-    schema.insert("description".to_owned(), json!(about.join(" ")));
 }
 
 /// Removes the defaults from the schema of a merge patch. They only represent absent fields in Rust, and an absent

@@ -32,7 +32,7 @@ pub(crate) async fn document() -> &'static Value {
 
 /// Describes how the value differs from the schema at this JSON pointer. Each schema is compiled at its first use,
 /// because compiling all of them takes longer than most tests.
-fn mismatch(document: &Value, pointer: &str, value: &Value) -> Option<String> {
+pub(crate) fn mismatch(document: &Value, pointer: &str, value: &Value) -> Option<String> {
     thread_local! {
         static COMPILED: RefCell<Option<(Compiler, Schemas)>> = const { RefCell::new(None) };
     }
@@ -41,12 +41,26 @@ fn mismatch(document: &Value, pointer: &str, value: &Value) -> Option<String> {
             let mut compiler = Compiler::new();
             compiler.set_default_draft(Draft::V2020_12);
             compiler.enable_format_assertions();
-            compiler.add_resource(URL, document.clone()).unwrap();
+            let mut document = document.clone();
+            close_as_in_requests(&mut document["components"]["schemas"]);
+            compiler.add_resource(URL, document).unwrap();
             (compiler, Schemas::new())
         });
         let index = compiler.compile(&format!("{URL}#{pointer}"), schemas).unwrap();
         schemas.validate(value, index).err().map(|error| format!("{error:#}"))
     })
+}
+
+/// Refuses unknown fields wherever a request does. Only the answers of later versions may have them.
+fn close_as_in_requests(value: &mut Value) {
+    if value["x-quorate-closed-in-requests"] == true {
+        value["additionalProperties"] = false.into();
+    }
+    match value {
+        Value::Object(fields) => fields.values_mut().for_each(close_as_in_requests),
+        Value::Array(items) => items.iter_mut().for_each(close_as_in_requests),
+        _ => {}
+    }
 }
 
 #[tokio::test]

@@ -85,6 +85,27 @@ def union(annotations: list[str]) -> str:
     return "Any" if "Any" in annotations else " | ".join(sorted(dict.fromkeys(annotations), key="None".__eq__))
 
 
+def with_former_names(text: str) -> Schema:
+    """Parses the document, and calls `RoomInput` by its alias `NewRoom`, as the released models do."""
+    schemas = json.loads(text)["components"]["schemas"]
+    names = {alias["anyOf"][0]["$ref"].rpartition("/")[2]: name for name, alias in schemas.items() if "x-internal" in alias}
+    for name, former in names.items():
+        text = text.replace(f'/schemas/{name}"', f'/schemas/{former}"')
+    document: Schema = json.loads(text)
+    schemas = document["components"]["schemas"]
+    schemas.update({former: schemas.pop(name) for name, former in names.items()})
+    return document
+
+
+def without_presses(schemas: dict[str, Schema]) -> None:
+    """Keeps the event `press` out of released types, which may not grow. Programs read it with `press_of`."""
+    schemas["ChangeEvents"]["items"]["enum"].remove("press")
+    del schemas["FeedEvents"]["properties"]["press"]
+    for name in ("BusChange", "Delivery", "DeadLetter", "HookEvent"):
+        choices = schemas[name]["anyOf"][0]["oneOf"]
+        choices[:] = [choice for choice in choices if not choice["title"].endswith(" press")]
+
+
 def feed_event(schemas: dict[str, Schema]) -> Schema:
     """Returns the schema of what `feed()` yields, with one choice for each event."""
     choices = []
@@ -96,6 +117,7 @@ def feed_event(schemas: dict[str, Schema]) -> Schema:
 
 def models_source(document: Schema) -> str:
     schemas = document["components"]["schemas"]
+    without_presses(schemas)
     models = Models({**schemas, "Event": feed_event(schemas)})
     for name in sorted(models.schemas):
         models.reference(name)
@@ -144,6 +166,6 @@ def routes_source(document: Schema) -> str:
 
 
 if __name__ == "__main__":
-    document, folder = json.loads(Path(sys.argv[1]).read_bytes()), Path(sys.argv[2])
+    document, folder = with_former_names(Path(sys.argv[1]).read_text(encoding="utf-8")), Path(sys.argv[2])
     (folder / "models.py").write_text(models_source(document), encoding="utf-8")
     (folder / "_routes.py").write_text(routes_source(document), encoding="utf-8")

@@ -9,17 +9,42 @@ import openapiTS, { astToString } from "openapi-typescript";
 const [task, document] = process.argv.slice(2);
 const target = new URL("../src/schema.ts", import.meta.url);
 
+/** Undoes what the document does for other generators, and would change this package's released types. */
+function parse(text) {
+  const aliases = Object.entries(JSON.parse(text).components.schemas).filter(([, schema]) => schema["x-internal"]);
+  const formerNames = new Map(aliases.map(([name, { anyOf }]) => [anyOf[0].$ref, `#/components/schemas/${name}`]));
+  const document = JSON.parse(text, (key, value) => {
+    // With an index signature, a misspelt field would be no error.
+    if (value?.properties && value.additionalProperties === true) {
+      delete value.additionalProperties;
+    }
+    return key === "$ref" ? (formerNames.get(value) ?? value) : value;
+  });
+  const { schemas } = document.components;
+  for (const [path, former] of formerNames) {
+    const name = path.split("/").at(-1);
+    schemas[former.split("/").at(-1)] = { ...schemas[name], title: undefined };
+    delete schemas[name];
+  }
+  // A field with a default is required in the generated type.
+  schemas.NewAppService.properties.namespaces.default = { aliases: [], rooms: [], users: [] };
+  return document;
+}
+
 /**
  * Reads the document and removes the parts that the client does not use, which would make the types ten times as long.
  */
 async function read(from) {
-  const document = /^https?:/.test(from) ? await (await fetch(from)).json() : JSON.parse(await readFile(from, "utf8"));
+  const document = parse(/^https?:/.test(from) ? await (await fetch(from)).text() : await readFile(from, "utf8"));
   delete document.components.responses;
   delete document.components.headers;
   delete document.webhooks;
   const { schemas } = document.components;
   // `ChangeData` maps each event to its data. `Change`, `Delivery` and `Webhook` in src/bus are built from it.
-  const events = schemas.BusChange.anyOf.slice(0, -1).map(({ properties: { event, data } }) => [event.const, data]);
+  // They and `ChangeEvents` are released, so they cannot get the event `press`. Programs read it with `pressOf`.
+  const choices = schemas.BusChange.anyOf[0].oneOf.map(({ properties: { event, data } }) => [event.const, data]);
+  const events = choices.filter(([name]) => name !== "press");
+  schemas.ChangeEvents.items.enum = schemas.ChangeEvents.items.enum.filter((name) => name !== "press");
   schemas.ChangeData = {
     type: "object",
     properties: Object.fromEntries(events),

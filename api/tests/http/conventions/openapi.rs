@@ -88,14 +88,11 @@ async fn references_lead_somewhere_and_components_are_used() {
         assert!(document.pointer(pointer).is_some(), "{reference} leads nowhere");
     }
     for (kind, components) in document["components"].as_object().unwrap() {
-        for name in components
-            .as_object()
-            .unwrap()
-            .keys()
-            .filter(|_| kind != "securitySchemes")
-        {
+        for (name, component) in components.as_object().unwrap() {
+            // Only generated clients use the former name of a schema.
+            let is_unused = kind == "securitySchemes" || component["x-internal"] == true;
             let reference = format!("#/components/{kind}/{name}");
-            assert!(found.contains(&reference), "nothing refers to {reference}");
+            assert_eq!(found.contains(&reference), !is_unused, "references to {reference}");
         }
     }
 }
@@ -202,7 +199,7 @@ async fn the_codes_of_errors_are_the_same_everywhere() {
 #[tokio::test]
 async fn the_data_of_every_kind_of_change_is_typed() {
     let document = contract::document().await;
-    let choices = document["components"]["schemas"]["BusChange"]["anyOf"]
+    let choices = document["components"]["schemas"]["BusChange"]["anyOf"][0]["oneOf"]
         .as_array()
         .unwrap();
     let typed: BTreeSet<&str> = choices

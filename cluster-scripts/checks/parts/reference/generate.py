@@ -17,6 +17,18 @@ from schemas import Json, types_page
 UPDATE = "cluster-scripts/checks/reference --update"
 
 
+def with_former_names(text: str) -> Json:
+    """Parses the document, and calls `RoomInput` by its alias `NewRoom`, as our own clients do."""
+    schemas = json.loads(text)["components"]["schemas"]
+    names = {alias["anyOf"][0]["$ref"].rpartition("/")[2]: name for name, alias in schemas.items() if "x-internal" in alias}
+    for name, former in names.items():
+        text = text.replace(f'/schemas/{name}"', f'/schemas/{former}"')
+    document: Json = json.loads(text)
+    schemas = document["components"]["schemas"]
+    schemas.update({former: schemas.pop(name) for name, former in names.items()})
+    return document
+
+
 def read_openapi(binary: str) -> Json:
     """Asks a temporary node. It gets no environment, so that the caller's settings cannot change the document."""
     with (
@@ -27,7 +39,7 @@ def read_openapi(binary: str) -> Json:
         connection.request("GET", "/openapi.json")
         response = connection.getresponse()
         assert response.status == 200, "the node does not serve /openapi.json"
-        return dict(json.load(response))
+        return with_former_names(response.read().decode())
 
 
 def render(blocks: Iterable[str]) -> bytes:

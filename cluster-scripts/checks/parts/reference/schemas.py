@@ -11,7 +11,7 @@ Json = dict[str, Any]
 
 # Most integers have this bound, so the page states it once.
 INTEGER_MAX = 2**53 - 1
-# A longer pattern is too hard to read.
+# A longer pattern is too hard to read. So is one with signs outside ASCII, which are white space.
 PATTERN_LENGTH_MAX = 50
 BOUNDS = [
     ("minimum", "maximum", ""),
@@ -30,7 +30,8 @@ def description(item: Json) -> str:
 
 
 def variants(schema: Json) -> list[Json]:
-    return [*schema.get("anyOf", []), *schema.get("oneOf", [])]
+    choices = [*schema.get("anyOf", []), *schema.get("oneOf", [])]
+    return [variant for choice in choices for variant in variants(choice) or [choice]]
 
 
 def counts_bytes(schema: Json) -> bool:
@@ -80,7 +81,7 @@ def type_of(schema: Json, page: str = "") -> str:
 def notes(schema: Json) -> Iterator[str]:
     if "default" in schema:
         yield f"Default: {literal(schema['default'])}"
-    if 0 < len(schema.get("pattern", "")) <= PATTERN_LENGTH_MAX:
+    if 0 < len(schema.get("pattern", "")) <= PATTERN_LENGTH_MAX and schema["pattern"].isascii():
         yield f"Pattern: `{schema['pattern']}`"
 
 
