@@ -12,7 +12,9 @@ use http::Method;
 use prometheus::{IntCounterVec, Opts, Registry};
 use quorate_client::wire::{CheckAnswer, CheckEvent, CheckRequest, CheckedMessage};
 use quorate_state_machine::chat::edits::UpdateMessage;
+use quorate_state_machine::chat::messages::buttons::SendButtons;
 use quorate_state_machine::chat::messages::forwards::ForwardMessage;
+use quorate_state_machine::chat::messages::import::ImportMessages;
 use quorate_state_machine::chat::previews::LinkPreview;
 use quorate_state_machine::chat::streaming::StartStreaming;
 use quorate_state_machine::engine::command::Patch;
@@ -85,7 +87,9 @@ fn is_message(command: &Command) -> bool {
         command,
         Command::SendMessages(_)
             | Command::StartStreaming(_)
+            | Command::ImportMessages(_)
             | Command::ForwardMessage(_)
+            | Command::SendButtons(_)
             | Command::EditMessage(_)
             | Command::UpdateMessage(_)
     ) || matches!(command, Command::SendEvent(event) if event.text.is_some())
@@ -189,6 +193,8 @@ async fn plan(
     (question.room, question.client_ids) = match &envelope.command {
         Command::SendMessages(send)
         | Command::StartStreaming(StartStreaming { send, .. })
+        | Command::SendButtons(SendButtons { send, .. })
+        | Command::ImportMessages(ImportMessages { send, .. })
         | Command::ForwardMessage(ForwardMessage { send, .. }) => (
             send.room.clone(),
             send.messages.iter().map(|it| it.client_id.clone()).collect(),
@@ -207,6 +213,8 @@ async fn plan(
     question.files = match &envelope.command {
         Command::SendMessages(send)
         | Command::StartStreaming(StartStreaming { send, .. })
+        | Command::SendButtons(SendButtons { send, .. })
+        | Command::ImportMessages(ImportMessages { send, .. })
         | Command::ForwardMessage(ForwardMessage { send, .. }) => {
             send.messages.iter().flat_map(|it| it.files.0.clone()).collect()
         }
@@ -236,6 +244,8 @@ fn describe<'a>(command: &'a mut Command, plan: &CheckPlan) -> (CheckRequest, Ve
     match command {
         Command::SendMessages(send)
         | Command::StartStreaming(StartStreaming { send, .. })
+        | Command::SendButtons(SendButtons { send, .. })
+        | Command::ImportMessages(ImportMessages { send, .. })
         | Command::ForwardMessage(ForwardMessage { send, .. }) => {
             request.room.clone_from(&send.room);
             let mut repeated = plan.repeated.iter().peekable();
@@ -364,15 +374,16 @@ pub(crate) async fn check_sign_up(service: &Service, envelope: &mut Envelope, de
     Ok(())
 }
 
-/// Checks what an accepted message shows beside its text: other fields of its event, what it forwards, and the names of
-/// its files.
+/// Checks what an accepted message shows beside its text: other fields of its event, its buttons, what it forwards, and
+/// the names of its files.
 async fn check_rest_of_message(
     service: &Service,
     plan: &CheckPlan,
     key: Option<&str>,
     command: &mut Command,
 ) -> Result<(), Error> {
-    check_texts_of(service, plan, key, "event", command).await?;
+    let is_event = matches!(command, Command::SendEvent(_));
+    check_texts_of(service, plan, key, if is_event { "event" } else { "button" }, command).await?;
     if let (Command::ForwardMessage(forward), Some((rev, texts))) = (&mut *command, &plan.forwarded) {
         if accept(service, plan, key, request(plan, "forward", texts.clone())).await? != *texts {
             return Err(cannot_replace());

@@ -3,13 +3,16 @@
 
 use quorate_client::wire;
 use quorate_state_machine::chat::files;
+use quorate_state_machine::chat::messages::buttons::{self, Button, Choice, SendButtons, Style};
+use quorate_state_machine::chat::messages::import::ImportMessages;
 use quorate_state_machine::chat::streaming::StartStreaming;
 use quorate_state_machine::engine::apply::{Sent, SentBatch};
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::{Command, FileId, Mentions, NewMessage, SendMessages, Seq, fields};
 
 use crate::http::checks;
-use crate::http::json::bodies::{BatchPost, Files, PostBatch};
+use crate::http::json::OnlyObject;
+use crate::http::json::bodies::{BatchPost, Buttons, Files, PostBatch};
 use crate::http::problem::Problem;
 use crate::render::time::{format_ms, parse_ms};
 
@@ -29,6 +32,9 @@ impl MessagesToSend {
                 "the fields `sender` and `sent_at` are allowed only in a batch",
             ));
         }
+        if message.html.is_some() {
+            return Err(Problem::bad_request("the field `html` is allowed only in a batch"));
+        }
         check_size(&message)?;
         Ok(Self {
             messages: vec![message],
@@ -46,22 +52,38 @@ impl MessagesToSend {
                 "streaming: a message in a batch cannot be streaming",
             ));
         }
+        if messages.iter().any(|message| !message.buttons.is_empty()) {
+            return Err(Problem::bad_request("buttons: a message in a batch cannot have them"));
+        }
         Ok(Self { messages, batch: true })
     }
 
+    pub(crate) fn has_html(&self) -> bool {
+        self.messages.iter().any(|message| message.html.is_some())
+    }
+
     /// Validates the fields of each message (400) and builds the command, whose answer is that of `SendMessages`.
-    pub(crate) fn into_command(self, room: String) -> Result<Command, Problem> {
+    pub(crate) fn into_command(mut self, room: String) -> Result<Command, Problem> {
         let is_streaming = self.messages.iter().any(|message| message.streaming);
+        let html = (self.has_html()).then(|| self.messages.iter().map(|message| message.html.clone()).collect());
+        let first = self.messages.first_mut();
+        let buttons = self::buttons(first.map(|it| std::mem::take(&mut it.buttons)).unwrap_or_default())?;
         let send = SendMessages {
             room,
             messages: self.messages.into_iter().map(new_message).collect::<Result<_, _>>()?,
             batch: self.batch,
         };
-        Ok(if is_streaming {
-            StartStreaming::new(send).into()
-        } else {
-            send.into()
-        })
+        if let Some(html) = html {
+            return Ok(ImportMessages { send, html }.into());
+        }
+        match (is_streaming, buttons.is_empty()) {
+            (false, true) => Ok(send.into()),
+            (false, false) => Ok(SendButtons { send, buttons }.into()),
+            (true, true) => Ok(StartStreaming::new(send).into()),
+            (true, false) => Err(Problem::bad_request(
+                "buttons: add them with the edit that finishes the streaming message",
+            )),
+        }
     }
 }
 
@@ -107,10 +129,12 @@ fn new_message(message: BatchPost) -> Result<NewMessage, Problem> {
         attributes,
         sender,
         sent_at,
+        html: _,
         thread,
         mentions,
         files,
         streaming: _,
+        buttons: _,
     } = message;
     checks::optional(client_id.as_deref(), fields::client_id)?;
     checks::optional(kind.as_deref(), fields::kind)?;
@@ -140,6 +164,34 @@ pub(crate) fn file_ids(files: &Files) -> Result<Vec<FileId>, Problem> {
     let ids = ids.map_err(Problem::refused)?;
     files::check_list(&ids).map_err(Problem::refused)?;
     Ok(ids)
+}
+
+/// Validates the buttons of a message (400) and converts them.
+pub(crate) fn buttons(given: Buttons) -> Result<Vec<Button>, Problem> {
+    let mut all = Vec::new();
+    for OnlyObject(button) in given.0 {
+        if button.options.as_ref().is_some_and(|list| list.is_empty()) {
+            return Err(Problem::bad_request("options: a list needs at least one"));
+        }
+        let options = button.options.unwrap_or_default().0.into_iter();
+        all.push(Button {
+            id: button.id,
+            label: button.label,
+            style: match button.style {
+                Some(wire::ButtonStyle::Primary) => Style::Primary,
+                Some(wire::ButtonStyle::Danger) => Style::Danger,
+                _ => Style::Plain,
+            },
+            options: options
+                .map(|OnlyObject(it)| Choice {
+                    id: it.id,
+                    label: it.label,
+                })
+                .collect(),
+        });
+    }
+    buttons::check(&all).map_err(Problem::refused)?;
+    Ok(all)
 }
 
 /// Converts the mentions of a message. An empty list means that nobody is mentioned.

@@ -10,6 +10,7 @@ use quorate_state_machine::{Fatal, Mentions, Message, MessageRef, PageSink, Seq,
 use serde::Serialize;
 
 use crate::http::json::{Object, is_json};
+use crate::render::buttons;
 use crate::render::files;
 use crate::render::message_cache::MessageCache;
 use crate::render::time::Rfc3339;
@@ -42,6 +43,9 @@ pub(crate) fn write(out: &mut Vec<u8>, message: &MessageRef<'_>) {
         streaming,
         has_edited_extras: _,
         is_forward,
+        assistant,
+        buttons,
+        node_data: _,
     } = *message;
     out.extend_from_slice(b"{\"room\":");
     string(out, room);
@@ -102,11 +106,29 @@ pub(crate) fn write(out: &mut Vec<u8>, message: &MessageRef<'_>) {
     if streaming.is_interrupted() {
         out.extend_from_slice(b",\"interrupted\":true");
     }
+    if let Some(assistant) = assistant {
+        out.extend_from_slice(b",\"assistant\":");
+        string(out, assistant);
+    }
     if is_forward {
         out.extend_from_slice(b",\"forward\":true");
     }
+    if let buttons @ [_, ..] = &buttons::of_message(buttons)[..] {
+        out.extend_from_slice(b",\"buttons\":");
+        write_serialized(out, buttons);
+    }
     // Attributes were validated before they were stored, but corrupt ones must not break the whole page.
-    if let Some(attributes) = attributes.filter(|text| text.starts_with('{') && is_json(text)) {
+    let attributes = attributes.filter(|text| text.starts_with('{') && is_json(text));
+    let sound = MessageRef { attributes, ..*message };
+    if let Some(html) = sound.html() {
+        out.extend_from_slice(b",\"html\":");
+        string(out, &html);
+    }
+    if let Some(rev) = sound.preview_rev() {
+        out.extend_from_slice(b",\"preview_rev\":");
+        write_serialized(out, &rev.0);
+    }
+    if let Some(attributes) = attributes {
         out.extend_from_slice(b",\"attributes\":");
         out.extend_from_slice(attributes.as_bytes());
     }
@@ -258,6 +280,8 @@ pub(crate) fn to_wire(message: Message) -> wire::Message {
     use crate::render::time::format_ms;
 
     wire::Message {
+        html: message.borrowed().html(),
+        preview_rev: message.borrowed().preview_rev().map(|rev| rev.0),
         room: message.room,
         seq: message.seq.0,
         rev: message.rev.0,
@@ -276,7 +300,9 @@ pub(crate) fn to_wire(message: Message) -> wire::Message {
         redacted_at: message.redacted_at_ms.map(format_ms),
         streaming: message.streaming.0.flag(),
         interrupted: message.streaming.0.is_interrupted(),
+        assistant: message.assistant.0,
         forward: message.is_forward.0,
+        buttons: buttons::of_message(&message.buttons.0),
         attributes: message.attributes.and_then(|text| serde_json::from_str(&text).ok()),
     }
 }
@@ -317,6 +343,9 @@ mod tests {
             streaming: Since::default(),
             has_edited_extras: Since(false),
             is_forward: Since(false),
+            assistant: Since(None),
+            buttons: Since::default(),
+            node_data: Since(None),
         }
     }
 
@@ -357,6 +386,8 @@ mod tests {
             mentions: Since(Some("ada bob".to_owned())),
             count: Since(70),
             is_forward: Since(true),
+            assistant: Since(Some("Tea".to_owned())),
+            node_data: Since(Some(r#"{"link_preview":7,"matrix_html":"<b>\"</b>"}"#.to_owned())),
             streaming: Since(Streaming::Interrupted(Revision(9))),
             ..message()
         };

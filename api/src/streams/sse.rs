@@ -11,7 +11,7 @@ use serde::{Serialize, Serializer};
 use crate::http::json::Object;
 use crate::render::files;
 use crate::render::time::format_ms;
-use crate::render::{message, views};
+use crate::render::{buttons, message, views};
 
 /// The data of an event that is not about a message: the room, the revision, and the event's own fields.
 struct EventData<'a> {
@@ -144,6 +144,8 @@ fn edited(rev: Revision, message: Message) -> Vec<u8> {
     let (streaming, has_extras) = (message.streaming.0, message.has_edited_extras.0);
     let files = Some(files::of_message(&message.files.0));
     let edited = json(&wire::Edited {
+        html: message.borrowed().html(),
+        preview_rev: message.borrowed().preview_rev().map(|rev| rev.0),
         files: files.filter(|files| has_extras || files.iter().any(|file| file.removed)),
         room: message.room,
         seq: message.seq.0,
@@ -156,6 +158,7 @@ fn edited(rev: Revision, message: Message) -> Vec<u8> {
             .flag()
             .filter(|is_running| *is_running || streaming.ended_rev() == Some(rev)),
         interrupted: streaming.is_interrupted(),
+        buttons: (!message.buttons.0.is_empty()).then(|| buttons::of_message(&message.buttons.0)),
     });
     let attributes = has_extras.then(|| message.attributes.as_deref().unwrap_or("{}"));
     Object::reopen(edited).stored("attributes", attributes).finish()

@@ -244,6 +244,13 @@ pub struct Message {
     pub has_edited_extras: Since<5, bool>,
     #[doc(hidden)]
     pub is_forward: Since<7, bool>,
+    #[doc(hidden)]
+    pub assistant: Since<7, Option<String>>,
+    /// See [`crate::chat::messages::buttons::unpack`].
+    #[doc(hidden)]
+    pub buttons: Since<7, Vec<u8>>,
+    #[doc(hidden)]
+    pub node_data: Since<7, Option<String>>,
 }
 
 /// A message that borrows its fields from the state or from a [`Message`].
@@ -270,6 +277,12 @@ pub struct MessageRef<'a> {
     pub has_edited_extras: bool,
     #[doc(hidden)]
     pub is_forward: bool,
+    #[doc(hidden)]
+    pub assistant: Option<&'a str>,
+    #[doc(hidden)]
+    pub buttons: &'a [u8],
+    #[doc(hidden)]
+    pub node_data: Option<&'a str>,
 }
 
 impl MessageRef<'_> {
@@ -296,6 +309,9 @@ impl MessageRef<'_> {
             streaming: Since(self.streaming),
             has_edited_extras: Since(self.has_edited_extras),
             is_forward: Since(self.is_forward),
+            assistant: Since(owned(self.assistant)),
+            buttons: Since(self.buttons.to_vec()),
+            node_data: Since(owned(self.node_data)),
         }
     }
 }
@@ -323,6 +339,9 @@ impl Message {
             streaming: self.streaming.0,
             has_edited_extras: self.has_edited_extras.0,
             is_forward: self.is_forward.0,
+            assistant: self.assistant.0.as_deref(),
+            buttons: &self.buttons.0,
+            node_data: self.node_data.0.as_deref(),
         }
     }
 }

@@ -98,9 +98,17 @@ pub(super) async fn full_page(
     Ok(page)
 }
 
+/// Returns a sender's name, followed by that of the assistant which wrote for them.
+pub(crate) fn author(sender: &str, assistant: Option<&str>) -> String {
+    match assistant {
+        Some(name) => format!("{} via assistant {}", escape_name(sender), escape_text(name)),
+        None => escape_name(sender).to_string(),
+    }
+}
+
 /// Formats a message as one line, in the style of a chat log.
 pub(crate) fn line(message: &Message) -> String {
-    let sender = escape_name(&message.sender);
+    let sender = author(&message.sender, message.assistant.as_deref());
     let text = match &message.text {
         Some(text) => escape_text(text),
         None => "(redacted)".to_owned(),
@@ -124,8 +132,9 @@ pub(crate) fn line(message: &Message) -> String {
         Some(_) => "",
     };
     let files: String = message.files.iter().map(file::label).collect();
+    let buttons: String = message.buttons.iter().map(super::buttons::label).collect();
     format!(
-        "{:>6}  {}  {reply}{said}{files}{state}",
+        "{:>6}  {}  {reply}{said}{files}{buttons}{state}",
         message.seq,
         time(&message.sent_at)
     )
@@ -169,7 +178,11 @@ mod tests {
             edited_at: None,
             streaming: None,
             interrupted: false,
+            html: None,
+            preview_rev: None,
             forward: false,
+            assistant: None,
+            buttons: Vec::new(),
             redacted_at: None,
             attributes: None,
         };

@@ -1,10 +1,11 @@
 //! `quorate tail [ROOM]`: prints new messages of one room or of all the caller's rooms, and resumes after a failover.
 
-use quorate_client::wire::{Edited, Redacted};
+use quorate_client::wire::{Edited, Press, Redacted};
 use quorate_client::{Client, EventBody, Level, PageFrom, StreamFrom};
 use quorate_state_machine::limits::LIMIT_MAX;
 use serde::Serialize;
 
+use super::buttons;
 use super::history::{full_page, line, time};
 use crate::follow::{Outage, until_ctrl_c};
 use crate::terminal::exit::Failure;
@@ -99,17 +100,18 @@ fn show(event: &EventBody, with_room: bool, output: &Output) -> Result<(), Failu
                 of(room, "** you are no longer a member".to_owned())
             })
         }
+        EventBody::Change { event, data } if event == "press" => {
+            let press: Press = serde_json::from_value(data.clone()).unwrap_or_default();
+            output.value(&TaggedEvent { event: "press", data }, || {
+                of(&press.room, buttons::press_line(&press))
+            })
+        }
         EventBody::Change { .. } | EventBody::Bookmark => Ok(()),
     }
 }
 
 fn adds_preview(edited: &Edited) -> bool {
-    let added = edited
-        .attributes
-        .as_ref()
-        .and_then(|all| all.get("link_preview")?.as_u64());
-    // A writer can set the attribute, but cannot hide an edit that way.
-    added == Some(edited.rev) && edited.edited_at.is_none() && edited.streaming.is_none()
+    edited.preview_rev == Some(edited.rev) && edited.edited_at.is_none() && edited.streaming.is_none()
 }
 
 /// The JSON form of an event that is not a message. A program that wants only messages can skip objects with `event`.
@@ -131,7 +133,8 @@ fn edited_line(edited: &Edited) -> String {
         Some(_) if edited.interrupted => "interrupted",
         Some(_) => "finished",
     };
-    format!("{:>6}  {at}  ** {what}: {text}", edited.seq)
+    let buttons: String = edited.buttons.iter().flatten().map(buttons::label).collect();
+    format!("{:>6}  {at}  ** {what}: {text}{buttons}", edited.seq)
 }
 
 fn redacted_line(redacted: &Redacted) -> String {
@@ -145,7 +148,7 @@ mod tests {
 
     #[test]
     fn a_preview_is_no_edit() {
-        let json = r#"{"room": "r", "seq": 1, "rev": 9, "attributes": {"link_preview": 9}}"#;
+        let json = r#"{"room": "r", "seq": 1, "rev": 9, "preview_rev": 9}"#;
         let mut edited: Edited = serde_json::from_str(json).unwrap();
         assert!(adds_preview(&edited));
         edited.edited_at = Some("2026-01-02T03:04:05.678Z".into());
@@ -165,6 +168,9 @@ mod tests {
             attributes: None,
             streaming: None,
             interrupted: false,
+            buttons: None,
+            html: None,
+            preview_rev: None,
         };
         assert_eq!(
             edited_line(&edited),

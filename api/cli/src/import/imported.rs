@@ -192,7 +192,11 @@ mod tests {
             edited_at: None,
             streaming: None,
             interrupted: false,
+            html: None,
+            preview_rev: None,
             forward: false,
+            assistant: None,
+            buttons: Vec::new(),
             redacted_at: None,
             attributes: None,
         }

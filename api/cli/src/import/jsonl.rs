@@ -38,6 +38,8 @@ struct InputLine {
     thread: Option<u64>,
     mentions: Option<Mentions>,
     attributes: Option<Attributes>,
+    html: Option<String>,
+    preview_rev: Option<u64>,
     /// The ids of files that were uploaded to this cluster. An export's `files` field is ignored, because it may refer
     /// to another cluster.
     #[serde(default)]
@@ -154,6 +156,10 @@ impl Format for JsonLines {
         post.thread = given.thread.and_then(|seq| self.target_seq(seq));
         post.mentions = given.mentions;
         post.files = given.file_ids;
+        // Older clusters do not know the field, and take the attribute for the HTML.
+        let attributes = post.attributes.as_ref();
+        let attribute = attributes.and_then(|all| all.get("matrix_html")?.as_str());
+        post.html = given.html.filter(|html| attribute != Some(html));
         Ok(post)
     }
 
@@ -179,6 +185,11 @@ fn parse(line: &TextLine) -> Result<(InputLine, BatchMessage), String> {
     })?;
     if given.text.is_none() && given.redacted_at.is_none() {
         return Err("is not a valid message: missing field `text`".to_owned());
+    }
+    // The preview is not imported, so the attribute with which the nodes announce it goes too.
+    if let (Some(all), Some(rev)) = (&mut given.attributes, given.preview_rev) {
+        all.retain(|name, value| name != "link_preview" || *value != rev);
+        given.attributes.take_if(|all| all.is_empty());
     }
     let message = BatchMessage {
         text: given.text.take().unwrap_or_default(),

@@ -29,7 +29,7 @@ def formatted(body, html):
 
 def v1_view(user, message):
     native = user.get(message.v1)
-    return native["text"], native.get("attributes", {}).get("matrix_html")
+    return native["text"], native.get("html") or None
 
 
 def test_every_read_has_the_html(ada, room):
@@ -107,3 +107,25 @@ def test_v1_cannot_set_the_html(ada, room):
     assert v1_view(ada, message) == ("checked", None)
     ok(ada.request("PATCH", message.v1, forged))
     assert v1_view(ada, message) == ("checked", None)
+
+
+def test_an_apps_attribute_and_the_html_leave_each_other_alone(ada, room):
+    def edit(body, html):
+        relation = {"rel_type": "m.replace", "event_id": first}
+        return send(ada, room, text("*") | {"m.new_content": formatted(body, html), "m.relates_to": relation})
+
+    def both():
+        native = ada.get(message.v1)
+        return native["html"], native["attributes"]["matrix_html"]
+
+    first = send(ada, room, formatted("a", "<b>a</b>"))
+    message = ada.last_message(room)
+    assert both() == ("<b>a</b>", "<b>a</b>")
+    ok(ada.request("PATCH", message.v1, {"attributes": {"matrix_html": "own"}}))
+    assert both() == ("<b>a</b>", "own")
+    second = edit("b", "<i>b</i>")
+    assert both() == ("<i>b</i>", "own")
+    ok(ada.request("PUT", f"/_matrix/client/v3/rooms/{room.id}/redact/{second}/undo", {}))
+    assert both() == ("<b>a</b>", "own")
+    ok(ada.request("PATCH", message.v1, {"attributes": {"matrix_html": None}}))
+    assert both() == ("<b>a</b>", "<b>a</b>")

@@ -12,7 +12,6 @@ export { EmojiManager } from "./emoji/manager.js";
 export { uploadPicture } from "./emoji/upload.js";
 export { hasFiles } from "./files/attach.js";
 export { namesIn } from "./forwards/names.js";
-export { htmlOf } from "./markdown/html.js";
 export { Announcer } from "./messages/announcer.js";
 export { excerptOf } from "./messages/excerpt.js";
 export { MessageCard, ShowMessage } from "./messages/message-card.js";

@@ -1,6 +1,7 @@
 //! Finds the texts of a command that are no message, such as a title or a reaction.
 
 use quorate_state_machine::chat::checks::strings;
+use quorate_state_machine::chat::messages::buttons::Button;
 use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::matrix::{TextPlace, kinds};
 use quorate_state_machine::{Command, CreateRoom, CreateUser, UpdateRoom, UpdateUser};
@@ -90,6 +91,17 @@ impl Visitor<'_> {
         }
     }
 
+    fn buttons<'b>(&mut self, buttons: impl IntoIterator<Item = &'b mut Button>) {
+        for button in buttons {
+            self.fixed(Some(&button.id));
+            self.free(Some(&mut button.label));
+            for option in &mut button.options {
+                self.fixed(Some(&option.id));
+                self.free(Some(&mut option.label));
+            }
+        }
+    }
+
     fn new_user(&mut self, user: &mut CreateUser) {
         self.fixed(Some(&user.user));
         self.free(user.display_name.as_mut());
@@ -130,6 +142,8 @@ pub(super) fn visit(command: &mut Command, each: &mut dyn FnMut(&mut String)) ->
     match command {
         Command::React(react) => texts.fixed(Some(&react.key)),
         Command::AddEmoji(add) => texts.fixed(Some(&add.name)),
+        Command::SendButtons(send) => texts.buttons(&mut send.buttons),
+        Command::UpdateMessage(edit) => texts.buttons(edit.buttons.0.iter_mut().flatten()),
         Command::SendEvent(event) if event.kind == kinds::REACTION => {
             event.visit_further_texts(&mut |text| texts.fixed(Some(text)));
         }
@@ -180,7 +194,10 @@ mod tests {
         "SendMessages EditMessage UpdateMessage StartStreaming SendEvent IfUnencrypted React CreateUser SignUp",
         "SignUpWithLink UpdateUser UpdateUserFlags CreateRoom CreateUnlistedRoom UpdateRoom SetListed UpdatePosting",
         "HideHistory CreateRoomWithRights SetMembersMay CreateMatrixRoom PutAlias BanUser ForwardMessage AddEmoji",
+        "ImportMessages",
+        "SendButtons",
         // Others get their texts only with a message or a preview that checks have seen.
+        "PressButton",
         "AddFile FinishUpload AddIncoming Checkpoint PutScheduled SendScheduled StoreLinkPreview PutReminder",
         // Their texts come from admins, services, bridges or issuers, which are exempt.
         "Transact PutRecord PutInstance PutUserGroup SuspendUser Undelete PutCheck PutAppService PutBridge",
@@ -189,6 +206,8 @@ mod tests {
         "ReportMessage PutData PutAccountData CreateSession OpenSession OpenServiceSession SignInWithFactor",
         "RedeemLoginToken RedeemCode RefreshSession AddKey AddFactor EditDevices PutDevice RegisterDevice",
         "RegisterChannel EditPusher EditPushRule PutNotifications UpdatePreferences RegisterForAllEvents",
+        // Its text is a short name that the user has approved, and that messages show only as a label.
+        "ApproveAssistant",
         // Their texts are for programs, or are addresses.
         "AcquireLock ShareLock PutCandidate PutGroup PutHook SettleDeliveries StartCall JoinCall UploadKeys",
         "PutSigningKeys AddSignatures SendToDevices EditKeyBackup SetAvatarUri UpgradeRoom PutReadMarkers",
@@ -207,7 +226,7 @@ mod tests {
         "FreeFileSpace SetUndo ExpireDeletions ScheduleBackups UnscheduleBackups ClaimBackups NoteAccounts",
         "WaiveAccounts UpdateStrictPolicy PruneOwners ClaimCalls SetLinkPreviews RemoveLinkPreview MarkImported",
         "EndLogins PutRoomLevel SetInvitePolicy RevokeInviteLink AcceptInviteLink ArchiveRoom MarkUnread OpenNotes",
-        "OpenGroupChat",
+        "RestoreForward OpenGroupChat",
         "SetMailAccess ReportMail ResumeMail DeleteEmoji UpdateTeam",
         "CancelScheduled SetMailServer AdvanceMail ConfirmAddress RequestReset WantDigests Unsubscribe",
         "NoteAccessToken ChangePasswordKeepingDevices Approve ReserveUpload ConfirmTime ContinueWork ExpireTimers",

@@ -9,6 +9,7 @@ use quorate_state_machine::bus::consumers::DELIVERIES_MAX;
 use quorate_state_machine::bus::txn::{CONDITIONS_MAX, OPERATIONS_MAX};
 use quorate_state_machine::chat::files::MESSAGE_FILES_MAX;
 use quorate_state_machine::chat::mentions::MENTION_IDS_MAX;
+use quorate_state_machine::chat::messages::buttons::{BUTTONS_MAX, OPTIONS_MAX};
 use quorate_state_machine::chat::signals;
 use quorate_state_machine::limits::{
     ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, LOCK_DATA_BYTES_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX, NEW_ROOM_MEMBERS_MAX,
@@ -27,12 +28,13 @@ pub(crate) type LockData = CanonicalValue<LOCK_DATA_BYTES_MAX>;
 pub(crate) type SignalData = CanonicalValue<{ signals::DATA_BYTES_MAX }>;
 pub(crate) type StoredValue = CanonicalValue<VALUE_BYTES_MAX>;
 pub(crate) type Files = List<String, MESSAGE_FILES_MAX>;
+pub(crate) type Buttons = List<OnlyObject<Button>, BUTTONS_MAX>;
 pub(crate) type Messages = List<OnlyObject<BatchPost>, BATCH_MESSAGES_MAX>;
 pub(crate) type Operations = List<LastWins<TxnOperation>, OPERATIONS_MAX>;
 type Deliveries = List<String, { DELIVERIES_MAX as usize }>;
 /// A set of event names from a request. It stores at most one more name than the number of valid event names. A set of
 /// that size must contain an invalid name, so the request can be refused without storing the rest.
-type Events = Set<{ wire::CHANGE_EVENTS.len() }>;
+type Events = Set<{ wire::CHANGE_KINDS.len() }>;
 
 /// A message to send, in a batch or alone. Its serialised form is hashed into the idempotency fingerprint of a
 /// WebSocket request.
@@ -53,6 +55,8 @@ pub(crate) struct BatchPost {
     #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) sent_at: Option<String>,
     #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
+    pub(crate) html: Option<String>,
+    #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) thread: Option<u64>,
     #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) mentions: Option<wire::Mentions>,
@@ -60,6 +64,8 @@ pub(crate) struct BatchPost {
     pub(crate) files: Files,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) streaming: bool,
+    #[serde(default, skip_serializing_if = "List::is_empty")]
+    pub(crate) buttons: Buttons,
 }
 
 #[derive(Default, Deserialize)]
@@ -75,6 +81,26 @@ pub(crate) struct MessagePatch {
     pub(crate) files: Option<Files>,
     #[serde(deserialize_with = "non_null")]
     pub(crate) streaming: Option<bool>,
+    #[serde(deserialize_with = "non_null")]
+    pub(crate) buttons: Option<Buttons>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Button {
+    pub(crate) id: String,
+    pub(crate) label: String,
+    #[serde(default, deserialize_with = "non_null")]
+    pub(crate) style: Option<wire::ButtonStyle>,
+    #[serde(default, deserialize_with = "non_null")]
+    pub(crate) options: Option<List<OnlyObject<ButtonOption>, OPTIONS_MAX>>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ButtonOption {
+    pub(crate) id: String,
+    pub(crate) label: String,
 }
 
 #[derive(Deserialize)]

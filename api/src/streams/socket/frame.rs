@@ -16,7 +16,7 @@ use quorate_state_machine::limits::KEY_BYTES_MAX;
 use quorate_state_machine::{Command, Conditions, Idempotency, Position, Revision, Seq, fields};
 use serde::{Deserialize, Serialize};
 
-use crate::http::json::bodies::{BatchPost, Files, MessageAttributes, Messages, PostBatch};
+use crate::http::json::bodies::{BatchPost, Buttons, Files, MessageAttributes, Messages, PostBatch};
 use crate::http::json::lists::List;
 use crate::http::json::{self, non_null};
 use crate::http::problem::{Problem, quotable};
@@ -90,6 +90,8 @@ struct Fields<'a> {
     mentions: Option<Mentions>,
     #[serde(default, deserialize_with = "non_null")]
     files: Option<Files>,
+    #[serde(default, deserialize_with = "non_null")]
+    buttons: Option<Buttons>,
     #[serde(default, deserialize_with = "non_null")]
     messages: Option<Messages>,
     #[serde(default, deserialize_with = "non_null")]
@@ -187,6 +189,7 @@ impl Fields<'_> {
             || self.attributes.is_some()
             || self.thread.is_some()
             || self.mentions.is_some()
+            || self.buttons.is_some()
             || self.files.is_some();
         let has_message = self.text.is_some() || has_more_than_text;
         let conditional = self.idempotency_key.is_some()
@@ -257,6 +260,7 @@ impl Fields<'_> {
             thread: self.thread,
             mentions: self.mentions.take(),
             files: self.files.take().unwrap_or_default(),
+            buttons: self.buttons.take().unwrap_or_default(),
             streaming: self.streaming.unwrap_or_default(),
             ..BatchPost::default()
         };
@@ -315,6 +319,9 @@ impl Fields<'_> {
         Ok(Box::new(SendRequest {
             idempotency: idempotency.transpose()?,
             command: match self.if_unencrypted {
+                Some(true) if outgoing.has_html() => {
+                    return Err(Problem::bad_request("html: an import cannot depend on encryption"));
+                }
                 Some(true) => IfUnencrypted::around(outgoing.into_command(room)?),
                 _ => outgoing.into_command(room)?,
             },

@@ -141,6 +141,7 @@ impl SocketSession {
                 } = *send;
                 let method = match command {
                     Command::SendMessages(SendMessages { batch: true, .. })
+                    | Command::ImportMessages(_)
                     | Command::IfUnencrypted(IfUnencrypted::Send(SendMessages { batch: true, .. })) => "send_batch",
                     _ => "send",
                 };

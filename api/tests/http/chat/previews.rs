@@ -16,7 +16,7 @@ use tokio::net::TcpListener;
 use crate::harness::{Node, ask, until, with_timeout};
 
 /// Starts a site whose titles are its paths, and which redirects to its query. Returns its URL and the requests.
-async fn site(host: &str) -> (String, Arc<Mutex<Vec<String>>>) {
+pub(super) async fn site(host: &str) -> (String, Arc<Mutex<Vec<String>>>) {
     let listener = TcpListener::bind((host, 0)).await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let requests = Arc::new(Mutex::new(Vec::new()));

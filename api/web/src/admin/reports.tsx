@@ -1,5 +1,5 @@
 import type { Message, components } from "@quorate/client";
-import { LoadStatus, htmlOf, useStore } from "@quorate/react/internal";
+import { LoadStatus, useStore } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { chat, dayOf, fullTimeOf, open, runAction, showNotice, timeOf } from "../chat.js";
@@ -120,14 +120,18 @@ function Card({ report, onChange }: { report: Report; onChange: () => void }): V
 }
 
 /** Shows a message as plain text. Its links and files are not opened, because they may be what was reported. */
-function Quote({ message: { text, files = [], attributes }, caption }: { message: Message; caption: string }): VNode {
+function Quote({ message, caption }: { message: Message; caption: string }): VNode {
+  const { text, html = "", files = [], attributes } = message;
+  // The components of 0.2.0 show an app's attribute in place of the text, so it may be what was reported.
+  const apps = attributes?.matrix_html;
   return (
     <figure>
       <figcaption>{caption}</figcaption>
       <blockquote dir="auto" tabIndex={0}>
         {[
           text ?? "",
-          htmlOf({ attributes }) ?? "",
+          html,
+          typeof apps === "string" && apps !== html ? apps : "",
           ...files.map(({ name = t.file }) => `📎 ${name.replace(/\p{Bidi_Control}/gu, "")}`),
         ]
           .filter(Boolean)

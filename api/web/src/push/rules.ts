@@ -43,12 +43,12 @@ export function permits(settings: Settings, now: Date): boolean {
 
 /** Whether a node could find a keyword in a message. It spares the nodes a request for each message of a busy room. */
 export function mayHaveKeyword(
-  { text = "", attributes }: { text?: string; attributes?: Record<string, unknown> },
+  { text = "", html = "" }: { text?: string; html?: string },
   keywords: readonly string[] = [],
 ): boolean {
   const folded = fold(text);
   // The nodes search the HTML of a Matrix client in place of the text.
-  return keywords.some((keyword) => attributes?.matrix_html !== undefined || folded.includes(fold(keyword)));
+  return keywords.some((keyword) => html !== "" || folded.includes(fold(keyword)));
 }
 
 function fold(text: string): string {

@@ -27,10 +27,15 @@ const cases = JSON.parse(await readFile(at("../../../service/src/show/cases.json
 test("a list shows the same words as a notification", () => {
   for (const [formats, text, words] of cases) {
     for (const format of formats.split(" ")) {
-      const attributes = { plain: {}, html: { matrix_html: text } }[format] ?? { format: "markdown", dialect: format };
-      assert.equal(summaryOf({ text, attributes, mentions: ["u-1"] }), words, `${format}: ${text}`);
+      const attributes = { plain: {}, html: {} }[format] ?? { format: "markdown", dialect: format };
+      const html = format === "html" ? text : undefined;
+      assert.equal(summaryOf({ text, html, attributes, mentions: ["u-1"] }), words, `${format}: ${text}`);
     }
   }
+});
+
+test("an app's attribute is no formatting", () => {
+  assert.equal(summaryOf({ text: "checked", html: "", attributes: { matrix_html: "unchecked" } }), "checked");
 });
 
 test("a summary is cut after the signs are gone", () => {

@@ -125,7 +125,11 @@ async fn read_message(
         edited_at: None,
         streaming: None,
         interrupted: false,
+        html: None,
+        preview_rev: None,
         forward: false,
+        buttons: Vec::new(),
+        assistant: None,
         redacted_at: None,
         attributes: None,
     };

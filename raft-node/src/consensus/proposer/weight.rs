@@ -76,6 +76,8 @@ fn room_of(command: &Command) -> Option<u64> {
         Command::SendMessages(it) => it.room.as_str(),
         Command::StartStreaming(it) => it.send.room.as_str(),
         Command::ForwardMessage(it) => it.send.room.as_str(),
+        Command::SendButtons(it) => it.send.room.as_str(),
+        Command::ImportMessages(it) => it.send.room.as_str(),
         Command::IfUnencrypted(it) => it.room(),
         _ => return None,
     };
@@ -94,6 +96,8 @@ fn is_urgent(envelope: &Envelope, rows: u32) -> bool {
         Command::SendMessages(_)
         | Command::StartStreaming(_)
         | Command::ForwardMessage(_)
+        | Command::SendButtons(_)
+        | Command::ImportMessages(_)
         | Command::IfUnencrypted(_) => false,
         // The nodes write as root, for example to sign a user in. That must not wait for root's import.
         Command::CreateSession(_)

@@ -9,10 +9,10 @@ use crate::access::content::decode_unrestricted;
 use crate::access::event_kinds::MESSAGES;
 use crate::access::roles::RoomAccess;
 use crate::access::stays::History;
-use crate::accounts::users;
 use crate::chat::mentions::{self, Mentions, MessageLocation};
+use crate::chat::messages::buttons::{self, Button};
 use crate::chat::messages::clear_text;
-use crate::chat::messages::formatting::{html_in, without_forged_html};
+use crate::chat::messages::formatting;
 use crate::chat::messages::{KIND_DEFAULT, KIND_SYSTEM, client_ids, earlier_texts, forwards};
 use crate::chat::refusal::ChatRefusal;
 use crate::chat::{calls, files, posting, previews, receipts, streaming, threads};
@@ -89,6 +89,8 @@ pub struct UpdateMessage {
     pub files: Option<Vec<FileId>>,
     /// Whether `text` is the final text of a streaming message.
     pub finishes: bool,
+    #[doc(hidden)]
+    pub buttons: Since<7, Option<Vec<Button>>>,
 }
 
 impl UpdateMessage {
@@ -102,6 +104,7 @@ impl UpdateMessage {
             attributes: Patch::Keep,
             files: None,
             finishes: false,
+            buttons: Since(None),
         }
     }
 }
@@ -125,6 +128,7 @@ impl Rules for UpdateMessage {
         if let Patch::Set(text) = &mut self.attributes {
             *text = fields::canonical_attributes(text, MESSAGE_ATTRIBUTES_BYTES_MAX)?;
         }
+        self.buttons.0.as_deref().map_or(Ok(()), buttons::check)?;
         self.files.as_deref().map_or(Ok(()), files::check_list)
     }
 
@@ -261,9 +265,14 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
         attributes,
         files,
         finishes,
+        buttons,
     } = command;
     let (needed, version) = (RECEIPTS, context.version);
     if version < needed && mentions.is_some() {
+        return Err(Refusal::VersionTooLow { needed, version }.into());
+    }
+    if version < buttons::BUTTONS && buttons.0.is_some() {
+        let needed = buttons::BUTTONS;
         return Err(Refusal::VersionTooLow { needed, version }.into());
     }
     let read = context.read();
@@ -301,16 +310,16 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
         Some(mentions) => Some(mentions::resolve(context, &room_name, &found, mentions, false)?),
         None => None,
     };
-    users::patch_attributes_within(&mut row.attributes, attributes, MESSAGE_ATTRIBUTES_BYTES_MAX)?;
+    formatting::patch_attributes(context, &mut row, &before, attributes)?;
     if let Some(called) = &mut called {
         mentions::by_id::add(context, room, row.attributes.as_deref(), called)?;
     }
     let called = called.filter(|called| called.text != row.mentions.0);
-    if row.text != before.text || html_in(row.attributes.as_deref()) != html_in(before.attributes.as_deref()) {
-        row.attributes = without_forged_html(context, row.attributes.take())?;
-    }
     if let Some(files) = files {
         replace_files(context, (room, seq), &mut row, &files)?;
+    }
+    if let Some(wanted) = &buttons.0 {
+        buttons::replace(&mut row, wanted);
     }
     if row == before && called.is_none() {
         return Ok(Applied::new(Box::new(row.entity(room_name, seq))));
@@ -322,11 +331,17 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
         row.has_edited_extras.0 = true;
         bytes += row.attributes.as_ref().map_or(0, String::len) + row.files.0.len();
     }
+    if row.node_data != before.node_data {
+        bytes += row.node_data.0.as_ref().map_or(0, String::len);
+    }
+    if row.buttons != before.buttons {
+        bytes += row.buttons.0.len();
+    }
     if !was_streaming {
-        if row.text != before.text {
+        if row.is_forwarded.0 && row.text != before.text {
             forwards::ending::follow_edit(context, room, seq)?;
         }
-        keep_revision(context, (room, &room_name), seq, before, row.text.as_deref())?;
+        keep_revision(context, (room, &room_name), seq, &before, row.text.as_deref())?;
         row.edited_at_ms = Some(context.wall_ms);
     }
     quota::charge_messages(context, 1, bytes)?;
@@ -347,7 +362,7 @@ fn edit<V: View>(context: &mut Context<'_, V>, command: UpdateMessage) -> Result
         row.rev = context.rev;
     } else {
         row.rev = context.rev;
-        context.announce(Change::BeforeEdit(room, seq, &row))?;
+        context.announce(Change::BeforeEdit(room, seq, Some(&before), &row))?;
         context.put(at::Message { room, seq }, &row);
         context.emit_and_record(room, EventBody::Edited { seq })?;
     }
@@ -377,7 +392,7 @@ fn keep_revision<V: View>(
     context: &mut Context<'_, V>,
     (room, room_name): (RoomId, &str),
     seq: Seq,
-    before: MessageRow,
+    before: &MessageRow,
     text: Option<&str>,
 ) -> Result<(), Stop> {
     let number = match before.edited_at_ms {
@@ -397,7 +412,7 @@ fn keep_revision<V: View>(
     let is_same = context.version >= UNCOPIED_TEXTS && before.text.as_deref() == text;
     let revision = MessageRevisionRow {
         number,
-        text: before.text.filter(|_| !is_same).unwrap_or_default(),
+        text: before.text.clone().filter(|_| !is_same).unwrap_or_default(),
         is_same_as_next: Since(is_same),
         at_ms: before.edited_at_ms.unwrap_or(before.sent_at_ms),
     };
@@ -458,7 +473,8 @@ pub(crate) fn store_redacted<V: View>(
         let seqs = seq..Seq(seq.0 + 1);
         match tag {
             <at::EventFiles as RowKey>::TAG => files::events::release_of_messages(context, room, seqs)?,
-            <at::Forwarded as RowKey>::TAG => forwards::ending::end(context, room, seq)?,
+            <at::Forwarded as RowKey>::TAG if row.is_forwarded.0 => forwards::ending::end(context, room, seq)?,
+            <at::Forwarded as RowKey>::TAG => {}
             _ => context.delete_rows(keys::seq_range(context.space, tag, room, seqs))?,
         }
     }
@@ -476,9 +492,10 @@ pub(crate) fn store_redacted<V: View>(
     }
     files::remove_references(context, (room, seq), &std::mem::take(&mut row.files.0))?;
     row.rev = context.rev;
-    row.text = None;
-    row.attributes = None;
-    row.forward_rev.0 = None;
+    (row.text, row.assistant.0) = (None, None);
+    row.buttons.0.clear();
+    (row.attributes, row.node_data.0) = (None, None);
+    (row.forward_rev.0, row.is_forwarded.0) = (None, false);
     if row.streaming.0 == Streaming::Running {
         row.streaming.0 = Streaming::Finished(context.rev);
     }
@@ -496,7 +513,7 @@ pub(crate) fn store_amended<V: View>(
 ) -> Result<(), Fatal> {
     context.next_revision();
     row.rev = context.rev;
-    context.announce(Change::BeforeEdit(room, seq, &row))?;
+    context.announce(Change::BeforeEdit(room, seq, None, &row))?;
     context.put(at::Message { room, seq }, &row);
     context.emit_and_record(room, EventBody::Edited { seq })
 }

@@ -5,6 +5,8 @@
 //! `If-None-Match: *` never sends, because the room exists.
 
 #[doc(hidden)]
+pub mod buttons;
+#[doc(hidden)]
 pub mod clear_text;
 pub(crate) mod client_ids;
 #[doc(hidden)]
@@ -13,6 +15,9 @@ pub(crate) mod earlier_texts;
 pub(crate) mod formatting;
 #[doc(hidden)]
 pub mod forwards;
+#[doc(hidden)]
+pub mod import;
+pub(crate) mod node_data;
 #[doc(hidden)]
 pub mod reminders;
 pub(crate) mod safe_html;
@@ -145,6 +150,10 @@ impl Rules for SendMessages {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SendResponse>, Stop> {
         // A Matrix event has been checked with its type.
         let is_clear_text = !context.writes_own_events();
+        if context.caller.assistant.is_some() {
+            let room = context.read().accessible_room(&context.caller, &self.room)?.room;
+            return receipts::keeping_unread(context, room, |context| send(context, self, is_clear_text));
+        }
         send(context, self, is_clear_text)
     }
 }
@@ -455,7 +464,7 @@ fn send_one<V: View>(
     } else if counts {
         receipts::read_by_sender(context, room, sender.id, tail)?;
     }
-    let row = MessageRow {
+    let mut row = MessageRow {
         head: MessageHead {
             created_rev: context.rev,
             sent_at_max_ms: tail.sent_at_max_ms,
@@ -467,7 +476,7 @@ fn send_one<V: View>(
         kind,
         client_id: message.client_id,
         reply_to: message.reply_to,
-        attributes: formatting::of_new_message(context, message.attributes, is_import)?,
+        attributes: message.attributes,
         text: Some(message.text),
         edited_at_ms: None,
         redacted_at_ms: None,
@@ -478,7 +487,12 @@ fn send_one<V: View>(
         streaming: Since::default(),
         has_edited_extras: Since(false),
         forward_rev: Since(None),
+        assistant: Since(sender.assistant.map(|it| it.name)),
+        buttons: Since::default(),
+        is_forwarded: Since(false),
+        node_data: Since(None),
     };
+    formatting::admit_attributes(context, &mut row, is_import)?;
     times::index(context, room, seq, &row);
     let texts = [&row.text, &row.attributes, &row.client_id, &row.mentions.0];
     *sent_bytes += texts.into_iter().flatten().map(String::len).sum::<usize>() + row.files.0.len();

@@ -429,6 +429,14 @@ pub(crate) struct MessageRow {
     pub(crate) has_edited_extras: Since<5, bool>,
     /// Set for a forward: the revision in which it was sent, or was last told that an original has gone or is back.
     pub(crate) forward_rev: Since<7, Option<Revision>>,
+    /// The name of the assistant that wrote the message for its sender.
+    pub(crate) assistant: Since<7, Option<String>>,
+    /// The buttons in packed form, or nothing if there never were any: see [`crate::chat::messages::buttons::unpack`].
+    pub(crate) buttons: Since<7, Vec<u8>>,
+    /// False if no forward can show the message. An edit and a redaction then do not look for one.
+    pub(crate) is_forwarded: Since<7, bool>,
+    /// What the nodes have added and the attributes cannot hold: see [`crate::chat::messages::node_data`].
+    pub(crate) node_data: Since<7, Option<String>>,
 }
 
 /// The first fields of a message's row, used for binary search. Neither decreases as the seq increases.
@@ -470,6 +478,9 @@ impl MessageRow {
             streaming: self.streaming,
             has_edited_extras: self.has_edited_extras,
             is_forward: Since(self.forward_rev.0.is_some()),
+            assistant: self.assistant,
+            buttons: self.buttons,
+            node_data: self.node_data,
         }
     }
 }

@@ -258,6 +258,9 @@ pub const MEMBERS_MAY: u32 = 7;
 /// The version from which a room has the same topic in both APIs.
 pub(crate) const ONE_TOPIC: u32 = 7;
 
+/// The version from which an app may use the attributes `matrix_html` and `link_preview` for itself.
+pub(crate) const APPS_ATTRIBUTES: u32 = 7;
+
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
 
 /// What an operator does about a cluster version that is too low.
@@ -279,6 +282,10 @@ impl TypedQuery for GetVersion {
     type Answer = u32;
 
     fn is_for_apps() -> bool {
+        true
+    }
+
+    fn is_for_assistants() -> bool {
         true
     }
 

@@ -23,6 +23,7 @@ use self::recounts::Recounts;
 pub use self::selected::{GetFeedAt, may_concern};
 use crate::accounts::authentication::check_has_feed;
 use crate::attributes::Sketch;
+use crate::chat::messages::buttons::presses::{self, Press};
 use crate::chat::receipts::first::unread_with_first;
 use crate::chat::receipts::{MemberReceipts, QUICK_COUNTS_MAX, RECEIPT_BROADCAST_MEMBERS_MAX, ReadState, Unread};
 use crate::engine::journal;
@@ -94,6 +95,9 @@ pub enum FeedEventBody {
     /// Any profile may have changed, because the reader was away for too long to list them.
     AllProfiles,
     Own(PrivateEvent),
+    /// A button of the user's message was pressed.
+    #[doc(hidden)]
+    Press(Box<Press>),
 }
 
 /// One item of a journal change, with the feed events that it produces.
@@ -525,7 +529,9 @@ impl FeedEvent {
         let of_message = |message: &Message| {
             message.text.as_ref().map_or(0, String::len)
                 + message.attributes.as_ref().map_or(0, String::len)
+                + message.node_data.0.as_ref().map_or(0, String::len)
                 + message.files.0.len()
+                + message.buttons.0.len()
         };
         match &self.body {
             FeedEventBody::Room { change, .. } => match change {
@@ -537,6 +543,7 @@ impl FeedEvent {
             FeedEventBody::Joined { summary, .. } => summary.last_message.as_ref().map_or(0, of_message),
             FeedEventBody::Profile(user) => user.attributes.as_ref().map_or(0, String::len),
             FeedEventBody::Own(_)
+            | FeedEventBody::Press(_)
             | FeedEventBody::Receipt { .. }
             | FeedEventBody::Unread { .. }
             | FeedEventBody::AllProfiles => 0,
@@ -802,6 +809,13 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                     }
                 }
             }
+            Touched::Press { room, seq, author } if audience.has_user(author) => {
+                if let Some(press) = presses::find(self.read, at::Press { room, seq, rev })? {
+                    let (position, to) = (position_of(1), Recipients::User(author));
+                    let body = FeedEventBody::Press(Box::new(press));
+                    self.add(&mut events, FeedEvent { position, to, body });
+                }
+            }
             Touched::Left { user, .. }
             | Touched::Data { user }
             | Touched::Session { user }
@@ -815,6 +829,7 @@ impl<V: View + ?Sized> FeedBuilder<'_, V> {
                     }
                     PrivateEvent::Invitation { .. } => matches!(touched, Touched::Invitation { .. }),
                     PrivateEvent::SessionEnded { .. } => matches!(touched, Touched::Session { .. }),
+                    PrivateEvent::Pressed { .. } => false,
                 };
                 for own in private_events::at_revision(self.read, user, rev)?
                     .into_iter()

@@ -26,6 +26,7 @@ use crate::accounts::one_time::KeepSignInKey;
 use crate::accounts::password_reset::{AllowPassword, SetPassword};
 use crate::accounts::proofs::{CountGuess, SignInWithFactor};
 use crate::accounts::sessions::apps::BlockApp;
+use crate::accounts::sessions::assistants::DisconnectAssistant;
 use crate::accounts::sessions::login_token::RedeemLoginToken;
 use crate::accounts::sessions::refresh::{NoteAccessToken, RefreshSession};
 use crate::accounts::sessions::{CreateSession, EndOneSession, EndSession, OpenSession};
@@ -61,9 +62,13 @@ use crate::chat::invite_links::{CreateInviteLink, RevokeInviteLink};
 use crate::chat::members::{MuteRoom, PutMember, RemoveMember};
 use crate::chat::mentions::groups::PutUserGroup;
 use crate::chat::messages::SendMessages;
+use crate::chat::messages::buttons::SendButtons;
+use crate::chat::messages::buttons::presses::PressButton;
 use crate::chat::messages::clear_text::IfUnencrypted;
 use crate::chat::messages::due::SendScheduled;
 use crate::chat::messages::forwards::ForwardMessage;
+use crate::chat::messages::forwards::restoring::RestoreForward;
+use crate::chat::messages::import::ImportMessages;
 use crate::chat::messages::reminders::PutReminder;
 use crate::chat::messages::scheduled::{CancelScheduled, PutScheduled};
 use crate::chat::pins::PinMessage;
@@ -113,6 +118,7 @@ use crate::lists::refusals::restrictions::Restriction;
 use crate::lists::timers::ExpireTimers;
 use crate::lists::timers::Tick;
 use crate::lists::upgrades::RaiseVersion;
+use crate::matrix::ApproveAssistant;
 use crate::matrix::devices::replay::{self, EndReplayedSession};
 use crate::matrix::{
     AddServiceUser, AddSignatures, AdvanceAppService, Approve, ClaimKeys, ClaimedKeys, CreateMatrixRoom, EditDevices,
@@ -590,6 +596,18 @@ commands! {
     PutReminder -> Changed, keyed;
     #[doc(hidden)]
     OpenGroupChat -> DirectRoom, keyed;
+    #[doc(hidden)]
+    ImportMessages -> SendResponse, keyed;
+    #[doc(hidden)]
+    RestoreForward -> Changed, keyed;
+    #[doc(hidden)]
+    SendButtons -> SendResponse, keyed;
+    #[doc(hidden)]
+    PressButton -> Changed, keyed;
+    #[doc(hidden)]
+    ApproveAssistant -> Changed, once;
+    #[doc(hidden)]
+    DisconnectAssistant -> Deleted, keyed;
 }
 
 impl Command {

@@ -33,14 +33,21 @@ impl Command {
             }
             Command::SendMessages(it) => of_send(it),
             Command::StartStreaming(it) => 10 + of_send(&it.send),
-            Command::ForwardMessage(it) => PLAIN + of_send(&it.send),
+            // It reads each message of its chain, and marks the first.
+            Command::SendButtons(it) => 10 + of_send(&it.send),
+            Command::ForwardMessage(it) => MEDIUM + of_send(&it.send),
+            Command::ImportMessages(it) => {
+                let amended = it.html.iter().flatten().map(|html| 2 + html.len() / ROW_BYTES);
+                5 + of_send(&it.send) + amended.sum::<usize>()
+            }
             Command::EditMessage(it) => of_edit(it.mentions.0.as_ref()),
             Command::UpdateMessage(it) => of_edit(it.mentions.as_ref()),
             Command::IfUnencrypted(it) => match it {
                 IfUnencrypted::Send(send) => 5 + of_send(send),
                 IfUnencrypted::Stream(stream) => 15 + of_send(&stream.send),
-                IfUnencrypted::Edit(edit) => of_edit(edit.mentions.0.as_ref()),
-                IfUnencrypted::Update(edit) => of_edit(edit.mentions.as_ref()),
+                IfUnencrypted::Buttons(buttons) => 15 + of_send(&buttons.send),
+                IfUnencrypted::Edit(edit) => 5 + of_edit(edit.mentions.0.as_ref()),
+                IfUnencrypted::Update(edit) => 5 + of_edit(edit.mentions.as_ref()),
                 IfUnencrypted::Schedule(_) => STEP,
             },
             Command::SendEvent(it) => PLAIN + it.estimated_rows(),
@@ -80,6 +87,7 @@ impl Command {
             | Command::RefreshSession(_)
             | Command::EndReplayedSession(_)
             | Command::EndSession(_)
+            | Command::DisconnectAssistant(_)
             | Command::EndOneSession(_) => EVERYDAY,
             Command::SetPassword(_) | Command::ChangePassword(_) | Command::ChangePasswordKeepingDevices(_) => MEDIUM,
             // It may read all sessions of the user, but an imported user seldom has one.
@@ -125,10 +133,11 @@ fn of_mentions(mentions: &Mentions) -> usize {
     }
 }
 
-/// An edit that mentions the room marks each member who has read the message.
+/// An edit reads its whole message, and keeps the former text for both APIs. One that mentions the room marks
+/// each member who has read the message.
 fn of_edit(mentions: Option<&Mentions>) -> usize {
     match mentions {
         Some(Mentions::Room) => 3 * STEP,
-        mentions => PLAIN + 2 * mentions.map_or(0, of_mentions),
+        mentions => EVERYDAY + 2 * mentions.map_or(0, of_mentions),
     }
 }

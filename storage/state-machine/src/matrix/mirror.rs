@@ -1,6 +1,7 @@
 //! Shows the changes of native commands as Matrix events. Until Matrix is enabled, each function only reads one row.
 
 pub(crate) mod spreading;
+pub(crate) mod topics;
 
 use serde_json::{Value, json};
 
@@ -21,7 +22,7 @@ use crate::access::levels::{self, Power};
 use crate::access::room_state::{self, MatrixUserRow, Relation, state_content};
 use crate::accounts::erased::is_erased;
 use crate::accounts::retained::is_retained;
-use crate::chat::messages::formatting::{Dialect, dialect_of, html_in};
+use crate::chat::messages::formatting::{Dialect, dialect_of, has_html};
 use crate::chat::rooms::{authors, topic};
 use crate::chat::{pins, reactions};
 use crate::engine::apply::timers;
@@ -64,7 +65,7 @@ pub(crate) fn follow<V: View>(context: &mut Context<'_, V>, change: Change<'_>) 
         Change::MemberRemoved(room, user) => {
             open(context, room)?.map_or(Ok(()), |mut timeline| timeline.take_role(user))
         }
-        Change::BeforeEdit(room, seq, after) => before_edit(context, room, seq, after),
+        Change::BeforeEdit(room, seq, before, after) => before_edit(context, (room, seq), before, after),
         // The end of the streaming is the only edit that clients get.
         Change::Streamed => Ok(()),
         Change::BeforeMemberMove(room, user) => super::enable::before_member_move(context, room, user),
@@ -136,12 +137,12 @@ pub(super) fn room_changed<V: View>(
         timeline.put_state(NAME, "", &json!({ "name": matrix_name(after, is_native) }))?;
     }
     let [topic_before, topic_after] = [before, after].map(topic::of);
-    // Matrix may have a topic of its own from before `ONE_TOPIC`, which must not go with the attribute.
-    if topic_before != topic_after
-        && timeline.context.version >= ONE_TOPIC
-        && (!topic_after.is_empty() || topic::in_matrix(&timeline.context.read(), room)? == topic_before)
-    {
-        timeline.put_state(TOPIC, "", &json!({ "topic": topic_after }))?;
+    if topic_before != topic_after && timeline.context.version >= ONE_TOPIC {
+        let in_matrix = topic::in_matrix(&timeline.context.read(), room)?;
+        // Until `topics` has reached the room, Matrix may have a topic of its own, which must not go with the attribute.
+        if in_matrix != topic_after && (!topic_after.is_empty() || in_matrix == topic_before) {
+            timeline.put_state(TOPIC, "", &json!({ "topic": topic_after }))?;
+        }
     }
     // Erasures wait for this work, so a user's change of the title must not start it.
     let may_erase = before.name != after.name || before.title != after.title && timeline.context.caller.is_admin();
@@ -266,21 +267,29 @@ fn show_profile<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserI
 }
 
 /// The edit has the author as its sender, or clients would ignore it.
-fn before_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, after: &MessageRow) -> Result<(), Fatal> {
+fn before_edit<V: View>(
+    context: &mut Context<'_, V>,
+    (room, seq): (RoomId, Seq),
+    before: Option<&MessageRow>,
+    after: &MessageRow,
+) -> Result<(), Fatal> {
     let (Some(mut timeline), Some(text)) = (open(context, room)?, &after.text) else {
         return Ok(());
     };
     let read = timeline.context.read();
-    let before = read.unrestricted().require(at::Message { room, seq })?;
+    let before = match before {
+        Some(known) => known.clone(),
+        None => read.unrestricted().require(at::Message { room, seq })?,
+    };
     // Older nodes take `Composed` for `Typed`, and all nodes must decide alike.
     let format_of = |row: &MessageRow| {
         let is_github = dialect_of(row).map(|dialect| dialect == Dialect::GitHub);
-        (is_github, html_in(row.attributes.as_deref()).is_some())
+        (is_github, has_html(row, timeline.context.version))
     };
     let keeps_format = timeline.context.version < FORMATTING || format_of(&before) == format_of(after);
-    let keeps_original = before.forward_rev == after.forward_rev;
+    let keeps_added_lines = before.forward_rev == after.forward_rev && before.buttons == after.buttons;
     // Clients may have read any state of a streaming message, so its end is always an edit.
-    if before.text == after.text && before.streaming == after.streaming && keeps_format && keeps_original {
+    if before.text == after.text && before.streaming == after.streaming && keeps_format && keeps_added_lines {
         return Ok(());
     }
     let original = read.unrestricted().row(at::Original { room, seq })?;

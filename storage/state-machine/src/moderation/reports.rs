@@ -99,7 +99,7 @@ impl Rules for ReportMessage {
                 let own = shown.into_iter().filter(|it| it.sender_id == message.sender);
                 further_texts.extend(own.flat_map(Original::into_texts));
             }
-            let copied = [&message.text, &message.attributes]
+            let copied = [&message.text, &message.attributes, &message.node_data.0]
                 .into_iter()
                 .flatten()
                 .chain(&further_texts)
@@ -305,9 +305,12 @@ impl ReportRow {
         let redacted_at_ms = message.map_or(Some(self.at_ms), |row| row.redacted_at_ms);
         if let (Some(copy), Some(at_ms)) = (&mut self.copy.0, redacted_at_ms) {
             (copy.text, copy.attributes, copy.client_id, copy.mentions.0) = (None, None, None, None);
+            copy.node_data.0 = None;
             copy.files.0.clear();
+            copy.buttons.0.clear();
             self.further_texts.0.clear();
             (self.forward.0, copy.forward_rev.0) = (None, None);
+            copy.assistant.0 = None;
             copy.redacted_at_ms.get_or_insert(at_ms);
             KIND_DEFAULT.clone_into(&mut copy.kind);
         }

@@ -5,6 +5,7 @@
 //! The modules below define the verbs, by subject.
 
 mod accounts;
+mod assistants;
 mod backups;
 mod bucket_files;
 pub(crate) mod bus;
@@ -52,6 +53,7 @@ macro_rules! scripts {
 scripts! {
     admins
     app_blocks app_rights refresh_replays
+    assistants
     attributes
     audit
     bans
@@ -114,14 +116,14 @@ scripts! {
     members
     names
     news
-    notifications
+    notifications notified_invitee
     other_sessions
     outsiders
     passwords
     pins
     policy
     posting
-    preview_links
+    preview_links app_attributes
     quotas
     reaction_removal
     reactions
@@ -142,6 +144,7 @@ scripts! {
     suspensions
     threads
     topics
+    earlier_topics
     transactions
     backups
     undo_invitations undo_matrix undo_mentions undo_namesakes undo_positions undo_queues undo_rooms undo_users

@@ -168,6 +168,7 @@ pub(crate) fn user_feed(page: &FeedPage) -> Vec<String> {
         FeedEventBody::Profile(user) => self::user(user),
         FeedEventBody::AllProfiles => "anybody".to_owned(),
         FeedEventBody::Own(own) => format!("{own:?}"),
+        FeedEventBody::Press(press) => format!("{press:?}"),
     };
     let lines = page
         .news
@@ -388,6 +389,7 @@ pub(crate) fn message(message: &Message) -> String {
     optional(&mut line, "client_id", message.client_id.as_ref());
     optional(&mut line, "reply_to", message.reply_to);
     optional(&mut line, "attributes", message.attributes.as_ref());
+    optional(&mut line, "node_data", message.node_data.0.as_ref());
     optional(&mut line, "edited_at", message.edited_at_ms);
     optional(&mut line, "redacted_at", message.redacted_at_ms);
     if message.streaming.0.flag().is_some() {

@@ -27,7 +27,11 @@ fn message(seq: u64, text: &str, reply_to: Option<u64>) -> Message {
         edited_at: None,
         streaming: None,
         interrupted: false,
+        html: None,
+        preview_rev: None,
         forward: false,
+        assistant: None,
+        buttons: Vec::new(),
         redacted_at: None,
         attributes: None,
     }
@@ -44,6 +48,28 @@ fn file(messages: &[Message]) -> JsonLines {
         file.check(number, &json(message)).expect("a message");
     }
     file
+}
+
+#[test]
+fn the_html_and_an_apps_attributes_stay_apart() {
+    let own = serde_json::json!({"matrix_html": "own", "link_preview": {"price": 12}});
+    let copies = serde_json::json!({"matrix_html": "a", "link_preview": 9});
+    for (html, attributes, expected) in [
+        ("a", &copies, (None, serde_json::json!({"matrix_html": "a"}))),
+        ("a", &own, (Some("a"), own.clone())),
+        ("", &own, (Some(""), own.clone())),
+    ] {
+        let given = Message {
+            html: Some(html.into()),
+            preview_rev: Some(9),
+            attributes: attributes.as_object().cloned(),
+            ..message(1, "hi", None)
+        };
+        let mut file = file(std::slice::from_ref(&given));
+        file.begin(0);
+        let sent = file.message(1, &json(&given)).expect("a message");
+        assert_eq!((sent.html.as_deref(), serde_json::json!(sent.attributes)), expected);
+    }
 }
 
 #[test]

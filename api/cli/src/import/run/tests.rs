@@ -152,7 +152,11 @@ fn batch(body: &[u8], state: &mut State) -> FakeResponse {
                 edited_at: None,
                 streaming: None,
                 interrupted: false,
+                html: None,
+                preview_rev: None,
                 forward: false,
+                buttons: Vec::new(),
+                assistant: None,
                 redacted_at: None,
                 attributes: None,
             });
@@ -459,7 +463,11 @@ async fn a_log_that_an_earlier_build_imported_is_not_doubled() {
                 edited_at: None,
                 streaming: None,
                 interrupted: false,
+                html: None,
+                preview_rev: None,
                 forward: false,
+                buttons: Vec::new(),
+                assistant: None,
                 redacted_at: None,
                 attributes: None,
             })

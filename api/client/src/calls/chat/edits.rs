@@ -64,6 +64,18 @@ pub struct Edited {
     /// Whether a streaming message ended because nothing was appended for a minute.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
+    /// The message's buttons, if it has ever had any. An empty list means that they were removed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<crate::wire::Button>")]
+    pub buttons: Option<Vec<crate::wire::Button>>,
+    /// The message's current `html`. Absent if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub html: Option<String>,
+    /// The message's current `preview_rev`. Absent if it has no preview.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "u64")]
+    pub preview_rev: Option<u64>,
 }
 
 /// The `redact` event of a stream.

@@ -145,9 +145,24 @@ pub struct Message {
     /// Whether a streaming message ended because nothing was appended for a minute.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
+    /// The name of the assistant that wrote the message for its sender. Only the server sets this field. The assistant
+    /// chose the name, so show it beside the sender's, and never in its place.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assistant: Option<String>,
     /// Whether the message shows another one, which `GET /v1/rooms/{room}/messages/{seq}/forwarded` returns.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub forward: bool,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub buttons: Vec<super::Button>,
+    /// The sanitised HTML of a Matrix client, to show in place of the text unless it is empty. It is empty if only an
+    /// app has set the attribute `matrix_html`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub html: Option<String>,
+    /// The revision that added the preview of the message's link. Absent if there is no preview.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "u64")]
+    pub preview_rev: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Attributes")]
     pub attributes: Option<Attributes>,

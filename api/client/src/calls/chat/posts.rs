@@ -1,9 +1,12 @@
 //! Sending and editing messages with threads, mentions and files.
 
+mod buttons;
+
 use schemars::JsonSchema;
 use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+pub use self::buttons::*;
 use crate::client::Client;
 use crate::endpoint::BodyFor;
 use crate::error::Error;
@@ -123,6 +126,11 @@ pub struct Post {
     /// Whether text will be appended to the message until an edit finishes it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub streaming: bool,
+    /// Buttons and lists to show below the message. A message cannot have them while it starts streaming, nor in a
+    /// batch, a forward or a schedule. An edit can add them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 10))]
+    pub buttons: Vec<Button>,
 }
 
 impl Post {
@@ -181,6 +189,11 @@ pub struct BatchPost {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::GivenTime")]
     pub sent_at: Option<String>,
+    /// The HTML of a message that has `sent_at`, or an empty text for none. Without this field, the attribute
+    /// `matrix_html` of such a message is its HTML. It needs cluster version 7, and cannot be part of a transaction.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub html: Option<String>,
     /// The seq of a thread's root message, to send this message as a reply in that thread. Such a reply cannot mention
     /// `"room"`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
@@ -207,6 +220,7 @@ impl From<Post> for BatchPost {
             mentions,
             files,
             streaming: _,
+            buttons: _,
         } = post;
         Self {
             text,
@@ -216,6 +230,7 @@ impl From<Post> for BatchPost {
             attributes,
             sender: None,
             sent_at: None,
+            html: None,
             thread,
             mentions,
             files,
@@ -302,6 +317,10 @@ pub struct MessagePatch {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool", extend("enum" = [false]))]
     pub streaming: Option<bool>,
+    /// All buttons that the message is to have. An empty list removes them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<Button>", length(max = 10))]
+    pub buttons: Option<Vec<Button>>,
 }
 
 crate::endpoints! {
@@ -316,7 +335,7 @@ impl BodyFor<MessagePatch> for MessageEdit {}
 impl BodyFor<MessagePatch> for Edit {}
 
 impl Client {
-    /// Like [`Client::edit_post`], but can also change attributes and files, and finish a streaming message.
+    /// Like [`Client::edit_post`], but can also change attributes, files and buttons, and finish a streaming message.
     pub async fn patch_message(&self, room: &str, seq: u64, patch: &MessagePatch) -> Result<Message, Error> {
         self.call(EDIT_MESSAGE, [&room, &seq])?.json(patch).await
     }

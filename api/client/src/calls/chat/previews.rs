@@ -65,7 +65,7 @@ impl Client {
             .await
     }
 
-    /// Returns the previews of a message. Ask only if its attribute `link_preview` is a number.
+    /// Returns the previews of a message. Ask only if it has a `preview_rev`.
     pub async fn link_previews(&self, room: &str, seq: u64) -> Result<LinkPreviewList, Error> {
         self.call(LIST_LINK_PREVIEWS, [&room, &seq])?.await
     }

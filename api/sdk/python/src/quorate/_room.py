@@ -20,6 +20,7 @@ class MessageOptions(TypedDict, total=False):
     mentions: models.Mentions | None
     files: list[str] | None
     attributes: dict[str, Any] | None
+    buttons: list[models.Button] | None
 
 
 class AsyncRoom:
@@ -155,11 +156,15 @@ class AsyncRoom:
         await self._api.call("DELETE", self._message(seq))
 
     async def link_previews(self, seq: int) -> models.LinkPreviewList:
-        """Ask only if the message's attribute `link_preview` is a number."""
+        """Ask only if the message has a `preview_rev`."""
         return cast(models.LinkPreviewList, await self._api.call("GET", f"{self._message(seq)}/previews"))
 
     async def remove_link_previews(self, seq: int) -> None:
         await self._api.call("DELETE", f"{self._message(seq)}/previews")
+
+    async def press(self, seq: int, button: str, option: str | None = None) -> None:
+        """Presses a button of a message, or chooses an `option` of a list. The author gets the event `press`."""
+        await self._api.call("POST", f"{self._message(seq)}/presses", present(button=button, option=option))
 
     async def react(self, seq: int, key: str) -> None:
         await self._api.call("PUT", f"{self._message(seq)}/reactions/{segment(key)}")

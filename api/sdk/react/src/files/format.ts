@@ -14,6 +14,7 @@ const SUMMARY_MAX = 300;
 export interface Summarized {
   kind?: string;
   text?: string;
+  html?: string;
   files?: readonly FileInfo[];
   attributes?: Record<string, unknown>;
   mentions?: readonly string[] | "room";
@@ -42,7 +43,7 @@ export function fileFormats(locale: Locale, nameOf: (user: string) => string) {
     },
 
     /** Returns a short summary of a message: its text, or else the names of its files. */
-    summaryOf: ({ kind, text = "", files = [], attributes, mentions }: Summarized, max = SUMMARY_MAX) => {
+    summaryOf: ({ kind, text = "", html, files = [], attributes, mentions }: Summarized, max = SUMMARY_MAX) => {
       // Nodes write the text of a call in English.
       const [, missed, medium] = (kind === "call" ? /^(missed )?(voice|video) call$/iu.exec(text) : null) ?? [];
       if (medium !== undefined) {
@@ -53,7 +54,7 @@ export function fileFormats(locale: Locale, nameOf: (user: string) => string) {
         return locale.t.encrypted;
       }
       if (text !== "" || files.length === 0) {
-        return wordsOf({ text, attributes, mentions }, max, nameOf);
+        return wordsOf({ text, html, attributes, mentions }, max, nameOf);
       }
       const kept = files.filter(({ removed }) => !removed);
       return kept.length > 0 ? kept.map(fileName).join(", ") : locale.t.fileRemoved;

@@ -19,10 +19,10 @@ const BLOCK = /^(?:br|hr|p|div|pre|li|tr|h\d|blockquote|details)$/iu;
 const VALUE_MAX = 2000;
 export const SPOILER = "data-mx-spoiler";
 
-/** Returns the HTML that a Matrix client has sent with a message. */
-export function htmlOf({ attributes }: { attributes?: Record<string, unknown> }): string | undefined {
-  const html = attributes?.matrix_html;
-  return typeof html === "string" ? html : undefined;
+/** Returns the HTML that a Matrix client has sent with a message. A pending message has none. */
+export function htmlOf(message: object): string | undefined {
+  const { html } = message as { html?: string };
+  return html === "" ? undefined : html;
 }
 
 /** Returns a text that is as long as `parseHtml` counts, with a line for each block. */

@@ -4,7 +4,7 @@
 import type { MarkedToken, Token } from "marked";
 import { excerptOf } from "../messages/excerpt.js";
 import { withShownNames } from "../messages/parse-text.js";
-import { type HtmlNode, SPOILER, htmlOf, parseHtml } from "./html.js";
+import { type HtmlNode, SPOILER, parseHtml } from "./html.js";
 import { DEPTH_MAX, type Dialect, decode, dialectOf, parse } from "./parse.js";
 
 /** This much more is read than shown, so that a cut does not separate a sign from the one that closes it. */
@@ -17,15 +17,16 @@ const unchanged: Rewrite = (text) => text;
 
 interface Source {
   text: string;
+  html?: string | undefined;
   attributes?: Record<string, unknown> | undefined;
   mentions?: readonly string[] | "room" | undefined;
 }
 
 /** Returns one line of about `max` characters, with the display names of the mentioned users. */
-export function wordsOf({ text, attributes = {}, mentions }: Source, max: number, nameOf: Rewrite): string {
+export function wordsOf({ text, html = "", attributes = {}, mentions }: Source, max: number, nameOf: Rewrite): string {
   const withNames: Rewrite = (prose) => withShownNames(prose, mentions, nameOf);
   const words =
-    ofHtml(parseHtml(htmlOf({ attributes }) ?? "", max + LOOKAHEAD), withNames).trim()
+    ofHtml(parseHtml(html, max + LOOKAHEAD), withNames).trim()
     || withoutMarks(excerptOf(text, max + LOOKAHEAD), dialectOf({ attributes }), withNames);
   const line = words.replace(/\p{Bidi_Control}/gu, "").replace(/[\s\p{Cc}]+/gu, " ");
   return excerptOf(line.trim(), max);

@@ -2,11 +2,11 @@ import type { Room, StoredMessage } from "@quorate/client";
 import type { ReactNode } from "react";
 import { useLoaded } from "../ui/loaded.js";
 
-export const hasLinkPreview = ({ attributes }: StoredMessage): boolean => typeof attributes?.link_preview === "number";
+export const hasLinkPreview = (message: StoredMessage): boolean => message.preview_rev !== undefined;
 
 /** The preview of a message's link. Its picture is part of the node's answer, so the site is not contacted. */
 export function LinkPreview({ room, message }: { room: Room; message: StoredMessage }): ReactNode {
-  const [{ seq }, rev] = [message, message.attributes?.link_preview];
+  const { seq, preview_rev: rev } = message;
   const { value } = useLoaded(async () => ({ rev, all: await room.linkPreviews(seq) }), [room, seq, rev]);
   // After an edit, the earlier link's preview is still loaded for a moment.
   const preview = value?.rev === rev ? value?.all[0] : undefined;

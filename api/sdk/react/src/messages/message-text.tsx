@@ -21,7 +21,7 @@ export interface MessageTextProps {
   message: Message | RoomMessage;
 }
 
-/** The text of a message. It is plain unless the message has the attribute `format: "markdown"` or `matrix_html`. */
+/** The text of a message. It is plain unless the message has `html` or the attribute `format: "markdown"`. */
 export function MessageText({ message }: MessageTextProps): ReactNode {
   const { chat, t, fullTimeOf, customEmoji } = useUi();
   const { text = "", streaming = false } = message;

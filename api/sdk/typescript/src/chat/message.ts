@@ -3,7 +3,7 @@ import type { EventOf } from "../events.js";
 import type { QuorateError } from "../error.js";
 import type { FileInfo } from "../client/files.js";
 import type { Me, Message, NewMessage, Reaction } from "../types.js";
-import { decoder, encoder } from "../util/utf8.js";
+import { boundaryAt, fromUtf8, toUtf8 } from "../util/utf8.js";
 
 /** A message to send. The text is optional if there are files. */
 export interface Draft extends Partial<Omit<NewMessage, "files" | "streaming">> {
@@ -99,22 +99,23 @@ export function keyOf(clientId: string | undefined): string {
  */
 export function applyEdit<M extends Message>(message: M, edit: EventOf<"edit">["data"]): M {
   const { rev, text, edited_at, mentions, files = message.files, attributes = message.attributes } = edit;
-  const { streaming = false, interrupted = false } = edit;
+  const { html, preview_rev, streaming = false, interrupted = false } = edit;
+  const { buttons = message.buttons } = edit;
   if (rev < message.rev || message.redacted_at !== undefined) {
     return message;
   }
-  const edited = { ...message, rev, text, edited_at, mentions, files, attributes, streaming, interrupted };
-  return keepLongerText(edited, message);
+  const edited = { ...message, rev, text, edited_at, mentions, files, attributes, buttons, streaming, interrupted };
+  return keepLongerText({ ...edited, html, preview_rev }, message);
 }
 
 /** Applies a delta if it makes the text of a streaming message grow. Its `offset` counts UTF-8 bytes. */
 export function applyDelta<M extends Message>(message: M, delta: EventOf<"delta">["data"]): M {
   const { text: before = "" } = message;
-  const bytes = encoder.encode(before);
+  const bytes = toUtf8(before);
   if (!message.streaming || bytes.length < delta.offset) {
     return message;
   }
-  const text = decoder.decode(bytes.subarray(0, delta.offset)) + delta.text;
+  const text = fromUtf8(bytes.subarray(0, boundaryAt(bytes, delta.offset))) + delta.text;
   return text.length > before.length ? { ...message, text } : message;
 }
 
@@ -132,6 +133,9 @@ export function applyRedaction<M extends Message>(
   return {
     ...message,
     ...cleared,
+    html: undefined,
+    preview_rev: undefined,
+    buttons: undefined,
     streaming: false,
     sender,
     rev: Math.max(rev, message.rev),

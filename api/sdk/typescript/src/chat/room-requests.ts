@@ -2,7 +2,9 @@ import type { BodyOf, ResponseOf } from "../client/calls.js";
 import { fileIds } from "../client/files.js";
 import { paginate } from "../client/paginate.js";
 import type { UserApi } from "../client/user-api.js";
+import { QuorateError } from "../error.js";
 import type { Ban, BanTerms, Role, RoomChange, RoomInvitation } from "../types.js";
+import { randomId } from "../util/random.js";
 import { Store } from "../util/store.js";
 import type { MessageChange } from "./message.js";
 
@@ -15,6 +17,8 @@ export type RoomReport = ResponseOf<"get", "/v1/rooms/{room}/reports">["reports"
 export class RoomRequests extends Store {
   readonly name: string;
   readonly #quorate: UserApi;
+  /** The last press, if it may have been stored without an answer. */
+  #unsettledPress: { what: string; key: string } | undefined;
 
   /** @internal */
   constructor(quorate: UserApi, name: string) {
@@ -55,6 +59,27 @@ export class RoomRequests extends Store {
     await this.#quorate.post("/v1/rooms/{room}/signals", { path: { room: this.name }, body });
   }
 
+  /**
+   * Presses a button of a message, or chooses an `option` of a list. If the last call failed with the outcome "unknown",
+   * the same call repeats that press, so that it is stored once.
+   */
+  async press(seq: number, button: string, option?: string): Promise<void> {
+    const what = JSON.stringify([seq, button, option]);
+    const key = this.#unsettledPress?.what === what ? this.#unsettledPress.key : randomId();
+    const input = { path: { room: this.name, seq }, body: { button, option }, headers: { "idempotency-key": key } };
+    try {
+      await this.#quorate.post("/v1/rooms/{room}/messages/{seq}/presses", input);
+      this.#unsettledPress = undefined;
+    } catch (error) {
+      if (error instanceof QuorateError && error.outcome === "unknown") {
+        this.#unsettledPress = { what, key };
+      } else if (error instanceof QuorateError && !error.retryable) {
+        this.#unsettledPress = undefined;
+      }
+      throw error;
+    }
+  }
+
   /** Adds a reaction. `key` is an emoji or a short word. */
   async react(seq: number, key: string): Promise<void> {
     await this.#quorate.put("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path: { room: this.name, seq, key } });
@@ -76,7 +101,7 @@ export class RoomRequests extends Store {
     );
   }
 
-  /** Ask only if the message's attribute `link_preview` is a number, and again when that number changes. */
+  /** Ask only if the message has a `preview_rev`, and again when that changes. */
   async linkPreviews(seq: number): Promise<readonly LinkPreview[]> {
     const path = { room: this.name, seq };
     return (await this.#quorate.get("/v1/rooms/{room}/messages/{seq}/previews", { path })).previews;

@@ -95,7 +95,7 @@ pub fn bytes_of(events: &[EncodedEvent]) -> usize {
 /// Estimates the number of bytes that [`Encoding::event`] has to process.
 pub(super) fn work_bytes(event: &FeedEvent) -> usize {
     let len = |text: &Option<String>| text.as_ref().map_or(0, String::len);
-    let of_message = |message: &Message| len(&message.text) + len(&message.attributes);
+    let of_message = |message: &Message| len(&message.text) + len(&message.attributes) + len(&message.node_data.0);
     let contents = match &event.body {
         FeedEventBody::Room { change, .. } => match change {
             RoomChangeBody::Message(message) | RoomChangeBody::Edited(message) => of_message(message),

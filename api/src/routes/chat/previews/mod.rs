@@ -32,8 +32,8 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::new(wire::LIST_LINK_PREVIEWS, "Read the previews of a message's links").description(
-                "When a preview is ready, the node sets the message's attribute `link_preview` to a number. A \
-                 message without this number has no preview.",
+                "When a preview is ready, the node sets the message's `preview_rev`. A message without it has no \
+                 preview.",
             ),
             list,
         )

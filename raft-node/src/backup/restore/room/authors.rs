@@ -47,6 +47,7 @@ impl Authors {
             (message.sender, message.kind) = (ERASED_NAME.to_owned(), "text".to_owned());
             (message.text, message.attributes, message.client_id, message.mentions.0) = (None, None, None, None);
             message.redacted_at_ms.get_or_insert(message.sent_at_ms);
+            message.node_data.0 = None;
             message.files.0.clear();
         }
     }

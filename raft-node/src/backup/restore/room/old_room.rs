@@ -22,6 +22,7 @@ use serde_json::{Value, json};
 
 use super::attachments::Attachments;
 use super::authors::Authors;
+use super::forwards::Forwards;
 use crate::backup::repository::format_ms;
 
 /// The largest page size that the API allows.
@@ -182,7 +183,7 @@ fn new_ban(until_ms: Option<u64>, reason: Option<String>) -> wire::NewBan {
 }
 
 /// Writes the next pages of messages after `last` as JSON lines. Returns the seq to continue after, or `None` if no
-/// messages remain. It adds the number of forwards to `forwards`.
+/// messages remain. It notes the forwards in `forwards`.
 pub(super) fn write_pages(
     view: &dyn View,
     name: &str,
@@ -190,7 +191,7 @@ pub(super) fn write_pages(
     lines: &mut impl Write,
     authors: &mut Authors,
     attachments: &mut Attachments,
-    forwards: &mut u64,
+    forwards: &mut Forwards,
 ) -> anyhow::Result<Option<Seq>> {
     for _ in 0..PAGES_AT_ONCE {
         let changes = GetChanges {
@@ -202,8 +203,8 @@ pub(super) fn write_pages(
         for item in &mut page.items {
             if let RoomChangeBody::Message(message) = &mut item.body {
                 last = message.seq;
-                *forwards += u64::from(message.is_forward.0);
                 authors.apply_erasures(message);
+                forwards.note(message);
                 let line = line(message, authors.name_of(message), attachments.ids_of(message)?)?;
                 writeln!(lines, "{line}")?;
             }
@@ -215,7 +216,7 @@ pub(super) fn write_pages(
     Ok(Some(last))
 }
 
-fn query_as_root<Q: TypedQuery>(view: &dyn View, question: Q) -> Result<Result<Q::Answer, Code>, Fatal> {
+pub(super) fn query_as_root<Q: TypedQuery>(view: &dyn View, question: Q) -> Result<Result<Q::Answer, Code>, Fatal> {
     let mut asked = Query {
         space: SpaceId::MAIN,
         caller: Caller::Root,
@@ -224,7 +225,7 @@ fn query_as_root<Q: TypedQuery>(view: &dyn View, question: Q) -> Result<Result<Q
     Ok(query(view, &mut asked)?.answer.map_err(|rejection| rejection.code))
 }
 
-fn refused(code: Code) -> anyhow::Error {
+pub(super) fn refused(code: Code) -> anyhow::Error {
     anyhow::anyhow!("failed to query the backup: {code:?}")
 }
 
@@ -249,6 +250,8 @@ fn line(message: &Message, sender: String, file_ids: Vec<String>) -> anyhow::Res
     set("thread", message.thread.0.map(|seq| seq.0.into()));
     let attributes = message.attributes.as_deref().map(serde_json::from_str);
     set("attributes", attributes.transpose()?);
+    set("html", message.borrowed().html().map(Value::from));
+    set("preview_rev", message.borrowed().preview_rev().map(|rev| rev.0.into()));
     let redacted_at = message.redacted_at_ms.map(time).transpose()?;
     set("redacted_at", redacted_at.map(Value::from));
     match Mentions::of_text(message.mentions.0.as_deref()) {

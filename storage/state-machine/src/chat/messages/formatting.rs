@@ -5,15 +5,14 @@ use std::borrow::Cow;
 
 use serde_json::json;
 
+use super::node_data::{self, HTML, Parts, Stored};
 use super::safe_html;
+use crate::accounts::users::patch_attributes_within;
 use crate::attributes;
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
-use crate::engine::version::FORMATTING;
+use crate::engine::version::{APPS_ATTRIBUTES, FORMATTING};
 use crate::limits::MESSAGE_ATTRIBUTES_BYTES_MAX;
-
-/// The attribute with the HTML that a Matrix client has sent for the present text.
-const HTML: &str = "matrix_html";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[doc(hidden)]
@@ -36,44 +35,104 @@ pub(crate) fn dialect_of(row: &MessageRow) -> Option<Dialect> {
 
 /// Returns the text for a notification or a digest. Some Matrix clients put the words of a spoiler into the body.
 pub(crate) fn notified_text(row: &MessageRow) -> Cow<'_, str> {
-    let html = html_in(row.attributes.as_deref()).filter(|html| html.contains(safe_html::SPOILER));
-    match html.and_then(|html| serde_json::from_str::<String>(html).ok()) {
+    match html_of(row).filter(|html| html.contains(safe_html::SPOILER)) {
         Some(html) => Cow::Owned(safe_html::without_spoilers(&html)),
         None => Cow::Borrowed(row.text.as_deref().unwrap_or_default()),
     }
 }
 
-/// Removes the HTML, unless the command is a Matrix event. Readers see it in place of the text, which checks have read.
-pub(crate) fn without_forged_html<V: View>(
-    context: &Context<'_, V>,
-    all: Option<String>,
-) -> Result<Option<String>, Fatal> {
-    match context.version >= FORMATTING && !context.writes_own_events() {
-        true => with_html(all, None),
-        false => Ok(all),
+/// Returns the sanitised HTML that readers see in place of the text.
+pub(crate) fn html_of(row: &MessageRow) -> Option<String> {
+    Stored::of(row).html()
+}
+
+pub(crate) fn has_html(row: &MessageRow, version: u32) -> bool {
+    match version < APPS_ATTRIBUTES {
+        true => html_in(row.attributes.as_deref()).is_some(),
+        false => html_of(row).is_some(),
     }
 }
 
-/// Like [`without_forged_html`], but an import keeps its HTML, sanitised. Only admins import, and they own the checks.
-pub(super) fn of_new_message<V: View>(
+/// Sets or removes sanitised HTML.
+pub(crate) fn set_html(row: &mut MessageRow, html: Option<&str>, version: u32) -> Result<(), Fatal> {
+    if version < APPS_ATTRIBUTES {
+        row.attributes = with_html(row.attributes.take(), html)?;
+        return Ok(());
+    }
+    let mut parts = Parts::of(row)?;
+    parts.set_html(html);
+    parts.store(row)
+}
+
+/// Decides what the attributes of a new message say about its HTML. Checks have read the text, so only a Matrix event or
+/// an import can put HTML in its place. Only admins import, and they own the checks.
+pub(super) fn admit_attributes<V: View>(
     context: &Context<'_, V>,
-    all: Option<String>,
+    row: &mut MessageRow,
     is_import: bool,
-) -> Result<Option<String>, Fatal> {
-    if !is_import || context.version < FORMATTING || context.writes_own_events() {
-        return without_forged_html(context, all);
+) -> Result<(), Fatal> {
+    if row.attributes.is_none() || context.version < FORMATTING || context.writes_own_events() {
+        return Ok(());
     }
-    let html = html_in(all.as_deref()).and_then(|html| serde_json::from_str::<String>(html).ok());
-    let safe = html.as_deref().map(safe_html::sanitize);
-    with_html(all, safe.as_deref().filter(|safe| !safe.is_empty()))
+    let all = row.attributes.take();
+    let imported = decoded_html(all.as_deref().filter(|_| is_import)).map(|html| safe_html::sanitize(&html));
+    let imported = imported.filter(|safe| !safe.is_empty());
+    if context.version < APPS_ATTRIBUTES {
+        row.attributes = with_html(all, imported.as_deref())?;
+        return Ok(());
+    }
+    let mut parts = Parts::new(all)?;
+    if imported.is_some() {
+        parts.remove_attribute(HTML)?;
+        parts.set_html(imported.as_deref());
+    }
+    parts.store(row)
 }
 
-/// Returns the HTML as a JSON string.
-pub(crate) fn html_in(all: Option<&str>) -> Option<&str> {
-    attributes::value_of(all.filter(|all| all.contains(HTML))?, HTML)
+/// Applies the patch of an edit. `row` already has the new text. A new text from `/v1` ends the HTML of the old one.
+pub(crate) fn patch_attributes<V: View>(
+    context: &Context<'_, V>,
+    row: &mut MessageRow,
+    before: &MessageRow,
+    patch: Patch<String>,
+) -> Result<(), Stop> {
+    let (is_event, has_new_text) = (context.writes_own_events(), row.text != before.text);
+    if context.version < APPS_ATTRIBUTES {
+        patch_attributes_within(&mut row.attributes, patch, MESSAGE_ATTRIBUTES_BYTES_MAX)?;
+        let has_new_html = html_in(row.attributes.as_deref()) != html_in(before.attributes.as_deref());
+        if context.version >= FORMATTING && !is_event && (has_new_text || has_new_html) {
+            row.attributes = with_html(row.attributes.take(), None)?;
+        }
+        return Ok(());
+    }
+    let (earlier, removes_all) = (Parts::of(row)?, patch == Patch::Remove);
+    let mut parts = earlier.clone();
+    match patch {
+        Patch::Set(text) if is_event => parts.set_html(decoded_html(Some(&text)).as_deref()),
+        patch => parts.patch(patch)?,
+    }
+    if has_new_text && !is_event {
+        parts.set_html(None);
+    }
+    if removes_all {
+        // The app expects to find no attributes afterwards.
+        parts.store_within(row, 0)?;
+    } else if parts != earlier || row.node_data.0.is_none() {
+        parts.store(row)?;
+    }
+    Ok(())
 }
 
-/// Sets or removes the HTML. It is left out if the attributes have no room for it.
+/// Returns the attribute as JSON, whoever has set it.
+fn html_in(all: Option<&str>) -> Option<&str> {
+    node_data::find(all, HTML)
+}
+
+fn decoded_html(all: Option<&str>) -> Option<String> {
+    serde_json::from_str(html_in(all)?).ok()
+}
+
+/// Sets or removes the attribute with the HTML. It is left out if the attributes have no room for it.
 pub(crate) fn with_html(all: Option<String>, html: Option<&str>) -> Result<Option<String>, Fatal> {
     if html.is_none() && html_in(all.as_deref()).is_none() {
         return Ok(all);
@@ -85,8 +144,11 @@ pub(crate) fn with_html(all: Option<String>, html: Option<&str>) -> Result<Optio
     }
 }
 
-/// Returns the patch that has the effect of [`with_html`].
-pub(crate) fn html_patch(row: &MessageRow, html: Option<&str>) -> Result<Patch<String>, Fatal> {
+/// Returns the patch with which a Matrix edit has the effect of [`set_html`].
+pub(crate) fn html_patch(row: &MessageRow, html: Option<&str>, version: u32) -> Result<Patch<String>, Fatal> {
+    if version >= APPS_ATTRIBUTES {
+        return Ok(Patch::Set(with_html(None, html)?.unwrap_or_else(|| "{}".to_owned())));
+    }
     Ok(match with_html(row.attributes.clone(), html)? {
         same if same == row.attributes => Patch::Keep,
         None => Patch::Remove,

@@ -1,9 +1,9 @@
 //! The leader finds new links in the journal, and stores their previews. A send does nothing for that.
 
-use super::{LinkPreview, LinkPreviewRow, PREVIEWS, evident_link, is_unwanted, may_have_link, set_attribute};
+use super::{LinkPreview, LinkPreviewRow, PREVIEWS, evident_link, is_unwanted, may_have_link, set_state};
 use crate::access::event_kinds::ENCRYPTION;
 use crate::access::room_state::state_event;
-use crate::chat::messages::formatting::{Dialect, dialect_of, html_in};
+use crate::chat::messages::formatting::{Dialect, dialect_of, html_of};
 use crate::chat::{edits, posting, push};
 use crate::engine::journal;
 use crate::engine::prelude::*;
@@ -42,8 +42,8 @@ impl Written {
         if version < SHOWN_LINKS {
             return evident_link(row, version).map(Self::Address);
         }
-        match (html_in(row.attributes.as_deref()), dialect_of(row)) {
-            (Some(html), _) => serde_json::from_str(html).ok().map(Self::Html),
+        match (html_of(row), dialect_of(row)) {
+            (Some(html), _) => Some(Self::Html(html)),
             (None, Some(dialect)) => Some(Self::Markdown(row.text.clone()?, dialect)),
             (None, None) => evident_link(row, version).map(Self::Address),
         }
@@ -201,7 +201,7 @@ impl Rules for StoreLinkPreview {
             && (found_in == Some(row.rev) || evident_link(&row, context.version).as_ref() == Some(&preview.url))
             && needs_preview(&read, (room, seq), &row)?
         {
-            set_attribute(&mut row, &serde_json::Value::from(context.rev.0))?;
+            set_state(&mut row, &context.rev.0.into(), context.version)?;
             if row.attributes.as_ref().map_or(0, String::len) <= MESSAGE_ATTRIBUTES_BYTES_MAX {
                 charge(context, row.sender, &preview)?;
                 let stored = LinkPreviewRow {

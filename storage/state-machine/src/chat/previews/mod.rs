@@ -1,7 +1,7 @@
 //! Previews of links (docs/api/previews.md). A preview is a part of its message, and is deleted with it.
 //!
-//! The message's attribute `link_preview` tells clients that there is one. The content has a row of its own, so that a
-//! writer cannot forge it and pages of messages stay small.
+//! The message's `preview_rev` tells clients that there is one. The content has a row of its own, so that a writer
+//! cannot forge it and pages of messages stay small.
 //!
 //! Apply parses neither Markdown nor HTML, so the leader decides which link of a formatted message is the first. Apply
 //! only knows the [`evident_link`]. Any other link's preview is tied to one revision of the message.
@@ -16,16 +16,15 @@ use serde_json::{Value, json};
 use crate::access::roles::RoomAccess;
 use crate::access::stays::History;
 use crate::chat::edits;
-use crate::chat::messages::formatting::{dialect_of, html_in};
+use crate::chat::messages::formatting::{dialect_of, html_of};
+use crate::chat::messages::node_data::{PREVIEW, Parts, Stored};
 use crate::engine::prelude::*;
-use crate::engine::version::SHOWN_LINKS;
+use crate::engine::version::{APPS_ATTRIBUTES, SHOWN_LINKS};
 use crate::{attributes, names};
 
 /// A longer link gets no preview.
 pub const LINK_BYTES_MAX: usize = 2048;
 const PREVIEWS: u32 = 6;
-/// Its value is the revision of the message's preview, or `false` if the message must get none.
-const ATTRIBUTE: &str = "link_preview";
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct LinkPreview {
@@ -134,7 +133,7 @@ impl Rules for RemoveLinkPreview {
         RoomAccess::of(&read, who, &self.room, &found)?.check_redact(row.sender == who.id)?;
         check_conditions(context, (found.room, seq), &row)?;
         if may_have_link(&row, context.version) && !is_unwanted(&row) {
-            set_attribute(&mut row, &Value::Bool(false))?;
+            set_state(&mut row, &Value::Bool(false), context.version)?;
             edits::store_amended(context, found.room, seq, row)?;
             context.delete(at::LinkPreview { room: found.room, seq });
         }
@@ -182,11 +181,11 @@ pub(crate) fn follow_edit<V: View>(
     let Some(LinkPreviewRow { preview, .. }) = context.read().unrestricted().row(key)? else {
         return Ok(());
     };
-    if attribute(row).is_number() {
-        if evident_link(row, context.version) == Some(preview.url) {
+    if has_preview(row, context.version) {
+        if !is_unwanted(row) && evident_link(row, context.version) == Some(preview.url) {
             return Ok(());
         }
-        set_attribute(row, &Value::Null)?;
+        set_state(row, &Value::Null, context.version)?;
     }
     context.delete(key);
     Ok(())
@@ -200,8 +199,8 @@ fn evident_link(row: &MessageRow, version: u32) -> Option<String> {
     }
     let link = links::find(text).next()?;
     let before = &text[..link.start];
-    let is_evident = match html_in(row.attributes.as_deref()) {
-        Some(html) => links::find(html).next().is_some_and(|first| first.text == link.text),
+    let is_evident = match html_of(row) {
+        Some(html) => links::find(&html).next().is_some_and(|first| first.text == link.text),
         // The link may be the label of another one, or in a block of code.
         None if dialect_of(row).is_some() => {
             let line = before.rsplit('\n').next().unwrap_or_default();
@@ -221,23 +220,34 @@ fn may_have_link(row: &MessageRow, version: u32) -> bool {
     if version < SHOWN_LINKS {
         return version_6::first(text).is_some();
     }
-    let mut sources = [text].into_iter().chain(html_in(row.attributes.as_deref()));
-    sources.any(|source| links::find_also_in_code(source).next().is_some()) || attribute(row).is_number()
+    let html = html_of(row);
+    let mut sources = [text].into_iter().chain(html.as_deref());
+    sources.any(|source| links::find_also_in_code(source).next().is_some()) || has_preview(row, version)
 }
 
 fn is_unwanted(row: &MessageRow) -> bool {
-    attribute(row) == Value::Bool(false)
+    Stored::of(row).refuses_preview()
 }
 
-fn attribute(row: &MessageRow) -> Value {
+fn has_preview(row: &MessageRow, version: u32) -> bool {
+    if version >= APPS_ATTRIBUTES {
+        return Stored::of(row).preview_rev().is_some();
+    }
     let all: Value = serde_json::from_str(row.attributes.as_deref().unwrap_or("{}")).unwrap_or_default();
-    all[ATTRIBUTE].clone()
+    all[PREVIEW].is_number()
 }
 
-fn set_attribute(row: &mut MessageRow, value: &Value) -> Result<(), Fatal> {
-    let patch = json!({ ATTRIBUTE: value }).to_string();
-    let merged = attributes::merge(row.attributes.as_deref(), &patch).map_err(Fatal::Corrupt)?;
-    row.attributes = (merged != "{}").then_some(merged);
+/// `value` is the revision of the preview, `false` if the message must get none, or null.
+fn set_state(row: &mut MessageRow, value: &Value, version: u32) -> Result<(), Fatal> {
+    if version >= APPS_ATTRIBUTES {
+        let mut parts = Parts::of(row)?;
+        parts.set_preview(value);
+        parts.store(row)?;
+    } else {
+        let patch = json!({ PREVIEW: value }).to_string();
+        let merged = attributes::merge(row.attributes.as_deref(), &patch).map_err(Fatal::Corrupt)?;
+        row.attributes = (merged != "{}").then_some(merged);
+    }
     row.has_edited_extras.0 = true;
     Ok(())
 }

@@ -250,11 +250,7 @@ impl Text {
                 return Self::Call { is_video, is_missed };
             }
         }
-        // Before a cluster version with formatting, any sender could store any HTML.
-        let html = formatting::html_in(message.attributes.as_deref())
-            .and_then(|json| serde_json::from_str::<String>(json).ok())
-            .map(|html| safe_html::sanitize(&html))
-            .filter(|safe| !safe_html::without_spoilers(safe).is_empty());
+        let html = formatting::html_of(message).filter(|safe| !safe_html::without_spoilers(safe).is_empty());
         match (html, formatting::dialect_of(message)) {
             (Some(html), _) => Self::Html(beginning_of(&html)),
             (None, Some(dialect)) => Self::Markdown(beginning_of(text), dialect),

@@ -46,8 +46,7 @@ impl Keywords {
 
 impl OwnWords {
     pub(super) fn of(message: &MessageRow) -> Self {
-        let html = formatting::html_in(message.attributes.as_deref());
-        match html.and_then(|json| serde_json::from_str::<String>(json).ok()) {
+        match formatting::html_of(message) {
             Some(html) => Self::of_html(html),
             None => Self::of_text(message.text.as_deref().unwrap_or_default()),
         }

@@ -44,6 +44,9 @@ impl RemovedRoot {
             streaming: Since::default(),
             has_edited_extras: Since(false),
             is_forward: Since(false),
+            assistant: Since(None),
+            buttons: Since::default(),
+            node_data: Since(None),
         }
     }
 }

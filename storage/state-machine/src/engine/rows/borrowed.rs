@@ -30,6 +30,10 @@ pub(crate) struct MessageRowRef<'a> {
     pub(crate) streaming: Since<5, Streaming>,
     pub(crate) has_edited_extras: Since<5, bool>,
     pub(crate) forward_rev: Since<7, Option<Revision>>,
+    pub(crate) assistant: Since<7, Option<&'a str>>,
+    pub(crate) buttons: Since<7, &'a [u8]>,
+    pub(crate) is_forwarded: Since<7, bool>,
+    pub(crate) node_data: Since<7, Option<&'a str>>,
 }
 
 impl<'a> MessageRowRef<'a> {
@@ -55,6 +59,9 @@ impl<'a> MessageRowRef<'a> {
             streaming: self.streaming.0,
             has_edited_extras: self.has_edited_extras.0,
             is_forward: self.forward_rev.0.is_some(),
+            assistant: self.assistant.0,
+            buttons: self.buttons.0,
+            node_data: self.node_data.0,
         }
     }
 }
@@ -110,6 +117,10 @@ mod tests {
                 streaming: Since([Streaming::Never, Streaming::Finished(Revision(rev))][(sender % 2) as usize]),
                 has_edited_extras: Since(created % 4 == 0),
                 forward_rev: Since((created % 3 == 0).then_some(Revision(rev))),
+                assistant: Since((created % 5 == 0).then(|| "Tea".to_owned())),
+                buttons: Since(vec![8; (sender % 3) as usize]),
+                is_forwarded: Since(created % 5 == 0),
+                node_data: Since((created % 5 == 0).then(|| "{}".to_owned())),
             }
         }
     }

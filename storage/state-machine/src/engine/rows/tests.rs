@@ -61,6 +61,10 @@ fn message(text: Option<&str>) -> MessageRow {
         streaming: Since::default(),
         has_edited_extras: Since(false),
         forward_rev: Since(None),
+        assistant: Since(None),
+        buttons: Since::default(),
+        is_forwarded: Since(false),
+        node_data: Since(None),
     }
 }
 
@@ -1027,6 +1031,7 @@ fn sessions() {
             doubts: Since::default(),
             app: Since::default(),
             family: Since::default(),
+            assistant: Since::default(),
         },
         "210101fb2c010101640203",
     );

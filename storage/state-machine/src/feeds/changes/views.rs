@@ -6,6 +6,7 @@ use crate::accounts::erased::ERASED_NAME;
 use crate::bus::consumers::{Queue, bots};
 use crate::bus::hooks::{self, Permission};
 use crate::bus::records::{self, Record};
+use crate::chat::messages::buttons::presses::{self, Press};
 use crate::chat::receipts::MemberReceipts;
 use crate::engine::prelude::*;
 use crate::entity::User;
@@ -51,6 +52,8 @@ pub enum Content {
     Nothing,
     /// The changed object is no longer stored.
     Gone,
+    #[doc(hidden)]
+    Press(Box<Press>),
 }
 
 impl Content {
@@ -60,7 +63,13 @@ impl Content {
         match self {
             Content::InRoom(
                 RoomChangeBody::Message(message) | RoomChangeBody::Edited(message) | RoomChangeBody::Redacted(message),
-            ) => of(&message.text) + of(&message.attributes) + message.files.0.len(),
+            ) => {
+                of(&message.text)
+                    + of(&message.attributes)
+                    + of(&message.node_data.0)
+                    + message.files.0.len()
+                    + message.buttons.0.len()
+            }
             Content::InRoom(RoomChangeBody::Room(room)) => of(&room.attributes),
             Content::User(user) => of(&user.attributes),
             Content::Record(record) => record.value.len(),
@@ -141,7 +150,7 @@ impl TypedQuery for RenderForHook<'_> {
     }
 }
 
-/// Returns whether a change is in the history of a member of its room.
+/// Returns whether a change is in the history of a member of its room. A press is only for the author.
 pub(super) fn is_readable<V: View + ?Sized>(
     read: &Reader<'_, V>,
     user: UserId,
@@ -151,6 +160,7 @@ pub(super) fn is_readable<V: View + ?Sized>(
     let Some(room) = room_of(change) else { return Ok(true) };
     let history = History::of_member(read, user, room)?;
     Ok(match change {
+        Touched::Press { author, .. } => author == user,
         _ if history.is_whole() => true,
         Touched::Edited { seq, .. } | Touched::Redacted { seq, .. } if !history.has_message(seq) => false,
         Touched::InRoom { .. } => read.within(&history).row(at::Feed { room, rev, index: 0 })?.is_some(),
@@ -202,6 +212,9 @@ fn in_room<V: View + ?Sized>(
             .unrestricted()
             .row(at::Message { room, seq })?
             .map(|row| Content::InRoom(RoomChangeBody::Message(Box::new(row.entity(name.to_owned(), seq))))),
+        Touched::Press { seq, .. } => presses::find(read, at::Press { room, seq, rev })?
+            .map(Box::new)
+            .map(Content::Press),
         Touched::RoomDeleted { .. } => Some(Content::RoomDeleted(room)),
         Touched::Receipt { user, .. } => {
             let Some(row) = read.row(at::User { user })? else {

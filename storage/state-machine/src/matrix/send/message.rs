@@ -13,6 +13,7 @@ use crate::accounts::blocks;
 use crate::chat::edits::{self, UpdateMessage};
 use crate::chat::files;
 use crate::chat::mentions::INBOX;
+use crate::chat::messages::buttons;
 use crate::chat::messages::{NewMessage, SendMessages, clear_text, formatting, forwards};
 use crate::chat::reactions::{self, React};
 use crate::engine::apply::Response;
@@ -112,6 +113,12 @@ pub(super) fn send<V: View>(
             if read.unrestricted().row(at::Original { room: id, seq: *seq })?.is_none() {
                 mirror::keep_original_text(context, id, *seq, row.clone());
             }
+            if !row.buttons.0.is_empty()
+                && let Some(text) = buttons::without_matrix_line(native_text(&content[NEW_CONTENT], context.version))
+            {
+                messages::set_text(&mut content[NEW_CONTENT], &text);
+                messages::set_text(&mut content, &text);
+            }
             if row.forward_rev.0.is_some() {
                 let text = forwards::edited_body(native_text(&content[NEW_CONTENT], context.version));
                 messages::set_text(&mut content[NEW_CONTENT], &text);
@@ -120,7 +127,8 @@ pub(super) fn send<V: View>(
             let mut update = UpdateMessage::new(room.name.clone(), *seq);
             update.text = Some(native_text(&content[NEW_CONTENT], context.version).to_owned());
             if context.version >= FORMATTING {
-                update.attributes = formatting::html_patch(row, html::of_content(&content[NEW_CONTENT]).as_deref())?;
+                let html = html::of_content(&content[NEW_CONTENT]);
+                update.attributes = formatting::html_patch(row, html.as_deref(), context.version)?;
             }
             if context.version >= INBOX {
                 let may_mention_room = row.thread.0.is_none() && power.may_mention_room();

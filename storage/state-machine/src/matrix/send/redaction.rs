@@ -230,7 +230,7 @@ fn undo_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq, edit
         message.text = Some(earlier.text);
         if context.version >= FORMATTING {
             let html = html::before_edit(&context.read(), room, seq, edit)?;
-            message.attributes = formatting::with_html(message.attributes.take(), html.as_deref())?;
+            formatting::set_html(&mut message, html.as_deref(), context.version)?;
         }
         edits::store_amended(context, room, seq, message)?;
     }

@@ -23,8 +23,10 @@ export function Preview({ target, text, dialect, edited }: ToolsProps): ReactNod
         const { change } = await changeOf(ui, target.room, edited, typed);
         const { mentions = edited.mentions, attributes } = change;
         // The node drops the HTML of a Matrix client when the text changes.
-        const all = { ...edited.attributes, matrix_html: undefined, ...attributes };
-        return typed === edited.text ? edited : { ...edited, text: change.text, mentions, attributes: all };
+        const changed = { text: change.text, html: undefined, mentions };
+        return typed === edited.text
+          ? edited
+          : { ...edited, ...changed, attributes: { ...edited.attributes, ...attributes } };
       }
       const { message } = await messageOf(ui, target, { text: typed }, dialect);
       const none = () => undefined;

@@ -1,0 +1,99 @@
+//! Importing messages whose HTML differs from their attribute `matrix_html`, as an export may have them.
+
+use super::node_data::Parts;
+use super::{SendMessages, safe_html};
+use crate::engine::apply::SendResponse;
+use crate::engine::prelude::*;
+use crate::engine::version::APPS_ATTRIBUTES;
+use crate::limits::MESSAGE_ATTRIBUTES_BYTES_MAX;
+
+/// Imports a batch. The attributes of a message that is given its HTML all belong to the app. For admins and root.
+///
+/// ```script
+/// raise-version 7
+/// create-user ada
+/// @ada create-room den group
+/// @ada ImportMessages den 1 a None None None None None Some 5 true 1 Some <b>a
+/// ImportMessages den 1 a None None None None None None true 1 Some <b>a
+/// ImportMessages den 1 a None None None Some {"matrix_html":"own"} None Some 5 true 1 Some <b>a
+/// get-message den 1
+/// ---
+/// 1 @0 version=7
+/// 2 @1 user ada id=1 rev=1 created_at=0
+/// 3 @2 room den id=1 group rev=2 by=ada members=1 seqs=0..0 created_at=0
+/// 4 @2 refused Forbidden: only admins and root may set the sender or the time of a message
+/// 5 @2 refused BadRequest: html: only a message in a batch that has `sent_at` can have it
+/// 6 @3 sent den seqs=1 rev=3
+/// 7 1 root "a" rev=3 at=5 attributes={"matrix_html":"own"} node_data={"matrix_html":"<b>a</b>"}
+/// ```
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ImportMessages {
+    pub send: SendMessages,
+    /// One item for each message. Empty HTML says that the message has none.
+    pub html: Vec<Option<String>>,
+}
+
+impl Rules for ImportMessages {
+    const PROPERTIES: Properties = Properties::new(APPS_ATTRIBUTES, Guests::Refused);
+    const IN_MATRIX: InMatrix = InMatrix::Changes;
+
+    fn audit(&self) -> Audit {
+        self.send.audit()
+    }
+
+    fn check_rights(&self, who: &AuthenticatedCaller) -> Result<(), Stop> {
+        self.send.check_rights(who)
+    }
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        let mut messages = self.send.messages.iter().zip(&self.html);
+        if !self.send.batch
+            || self.html.len() != self.send.messages.len()
+            || messages.any(|(message, html)| html.is_some() && message.sent_at_ms.is_none())
+        {
+            let detail = "html: only a message in a batch that has `sent_at` can have it";
+            return Err(Rejection::new(Code::BadRequest, detail));
+        }
+        if (self.html.iter().flatten()).any(|html| html.len() > MESSAGE_ATTRIBUTES_BYTES_MAX) {
+            let detail = format!("html must be at most {MESSAGE_ATTRIBUTES_BYTES_MAX} bytes");
+            return Err(Rejection::new(Code::TooLarge, detail));
+        }
+        self.send.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SendResponse>, Stop> {
+        let read = context.read();
+        let room = read.accessible_room(&context.caller, &self.send.room)?.room;
+        let mut last = read.tail(room)?.last_seq;
+        let given = self.send.messages.iter().zip(self.html);
+        let given: Vec<_> = given
+            .map(|(message, html)| html.map(|html| (message.attributes.clone(), html)))
+            .collect();
+        let applied = self.send.apply(context)?;
+        let SendResponse::Batch(sent) = &applied.answer else {
+            unreachable!("a batch is answered as a batch");
+        };
+        for (&seq, given) in sent.seqs.iter().zip(given) {
+            // A message whose client id was used before has an earlier seq, and stays as it is.
+            if let Some((attributes, html)) = given.filter(|_| seq > last) {
+                let mut row = context.read().unrestricted().require(at::Message { room, seq })?;
+                let mut parts = Parts::new(attributes)?;
+                parts.set_html(Some(&safe_html::sanitize(&html)));
+                parts.store(&mut row)?;
+                context.put(at::Message { room, seq }, &row);
+            }
+            last = last.max(seq);
+        }
+        Ok(applied)
+    }
+}
+
+impl Idempotent for ImportMessages {
+    fn to_record(answer: &SendResponse, now_ms: u64) -> StoredResult {
+        SendMessages::to_record(answer, now_ms)
+    }
+
+    fn replay<V: View>(&self, stored: StoredResult, now: &mut ReplayContext<'_, V>) -> Result<SendResponse, Stop> {
+        self.send.replay(stored, now)
+    }
+}
