@@ -294,6 +294,7 @@ impl Audience {
         let (mut listeners, mut with_keywords) = (Vec::new(), Vec::new());
         if room.is_direct {
             listeners = members(read, room.id)?;
+            listeners.extend(room.invitee);
         } else {
             let limit = usize::try_from(room.tail.members).unwrap_or(usize::MAX);
             let eager = read.map_group(&KeyGroup::all::<at::Eager>(), limit, |key, _: NotifyAllRow| {

@@ -7,9 +7,10 @@ use super::content::{Body, Content, Event};
 use super::keywords::{Keywords, OwnWords};
 use super::rule::{self, Concern, Read};
 use crate::chat::calls::{CallRow, KIND_CALL};
+use crate::chat::invitations::InvitationRow;
 use crate::chat::mentions;
 use crate::chat::mentions::edited::EverMentionedRow;
-use crate::chat::messages::KIND_SYSTEM;
+use crate::chat::messages::{KIND_SYSTEM, reminders};
 use crate::chat::receipts::is_counted;
 use crate::engine::prelude::*;
 use crate::engine::streaming::Streaming;
@@ -19,6 +20,8 @@ pub(crate) struct Room {
     pub(super) row: RoomRow,
     pub(super) tail: RoomTailRow,
     pub(super) is_direct: bool,
+    /// In a direct chat whose second person has not joined yet, that person.
+    pub(super) invitee: Option<UserId>,
 }
 
 impl Room {
@@ -27,11 +30,18 @@ impl Room {
             return Ok(None);
         };
         let is_direct = rule::is_direct(read, &row, &tail)?;
+        let mut invited = Vec::new();
+        if is_direct && tail.members == 1 {
+            invited = read.map_group(&KeyGroup::of::<at::Invitation>(id), 2, |key, _: InvitationRow| {
+                Ok(at::Invitation::decode(key)?.user)
+            })?;
+        }
         Ok(Some(Self {
             id,
             row,
             tail,
             is_direct,
+            invitee: invited.pop().filter(|_| invited.is_empty()),
         }))
     }
 }
@@ -139,6 +149,11 @@ impl LiveMessage {
             _ if self.is_missed_call() => Event::MissedCall,
             _ => Event::Message,
         };
+        if event == Event::Reminder
+            && let Some(message) = reminders::quoted(read, (room, self.seq), &self.row)?
+        {
+            return Content::of_message(read, user, event, room, &self.row, Body::of(read, &message, None)?);
+        }
         let body = match self.body.get() {
             Some(known) => known,
             None => {

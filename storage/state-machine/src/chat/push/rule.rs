@@ -4,11 +4,12 @@
 //! digests, the list of mentions and [`GetConcern`] all ask here. They only choose the candidates and the moment.
 //! Matrix's push rules decide for Matrix pushers.
 
-use super::alerts::{Alert, Cause};
+use super::alerts::{self, Alert, Cause};
 use super::keywords::Keywords;
 use super::live::{LiveMessage, Room};
 use super::preferences::{self, Preferences};
 use super::{NotifyLevel, PushSettingsRow, QuietHours, levels};
+use crate::access::event_ids::Point;
 use crate::access::stays::History;
 use crate::accounts::blocks;
 use crate::chat::direct::notes;
@@ -69,7 +70,7 @@ impl Concern {
 
 #[derive(Clone, Copy)]
 pub(crate) enum Happening<'a> {
-    /// A message of a room that the person is a member of, with the person's keywords.
+    /// A message of a room that the person is a member of or a direct chat that they are invited to, with the person's keywords.
     Message(&'a Room, &'a LiveMessage, &'a Keywords),
     /// A message that the index of mentions lists for the person.
     Mention(&'a MessageRow),
@@ -176,7 +177,7 @@ impl Recipient {
     pub(super) fn pending(&self, read: &Read<'_>, room: &Room, said: &LiveMessage) -> Result<Option<Pending>, Fatal> {
         let user = self.user;
         let Some(member) = read.member(room.id, user, &self.name)? else {
-            return Ok(None);
+            return self.pending_as_invitee(read, room, said);
         };
         let concern = concern(read, user, Happening::Message(room, said, &self.keywords))?;
         let wanted = concern.filter(|it| it.is_wanted_at(self.level(Some(&member))));
@@ -197,6 +198,24 @@ impl Recipient {
         }))
     }
 
+    /// Matrix clients send the first messages of a direct chat right after its invitation.
+    fn pending_as_invitee(&self, read: &Read<'_>, room: &Room, said: &LiveMessage) -> Result<Option<Pending>, Fatal> {
+        if room.invitee != Some(self.user)
+            || !is_for_invitee(read, room, said, self.user)?
+            || !said.is_notifiable(read, room)?
+        {
+            return Ok(None);
+        }
+        let concern = concern(read, self.user, Happening::Message(room, said, &self.keywords))?;
+        let wanted = concern.filter(|it| *it != Concern::Call && it.is_wanted_at(self.level(None)));
+        Ok(wanted.zip(said.completed_rev()).map(|(concern, rev)| Pending {
+            concern,
+            rev,
+            at_ms: said.row.edited_at_ms.unwrap_or_default().max(said.row.sent_at_ms),
+            level_rev: self.settings.rev,
+        }))
+    }
+
     /// Like [`Self::pending`], without a message. No room's level applies.
     pub(super) fn pending_alert(&self, read: &Read<'_>, alert: &Alert) -> Result<Option<Pending>, Fatal> {
         let concern = concern(read, self.user, Happening::Alert(alert))?;
@@ -214,6 +233,23 @@ impl Recipient {
     pub(super) fn has_paused(&self, pending: &Pending) -> bool {
         self.preferences.is_paused_at(pending.at_ms)
     }
+}
+
+/// Returns whether the sender has invited the user before, and accepting would show them the message. An invitation that
+/// is silent has no alert, so the limits on inviters also hold for their messages.
+fn is_for_invitee(read: &Read<'_>, room: &Room, said: &LiveMessage, user: UserId) -> Result<bool, Fatal> {
+    let (room, sent) = (room.id, said.row.head.created_rev);
+    let (Some(invitation), Some(matrix)) = (
+        read.row(at::Invitation { room, user })?,
+        read.row(at::MatrixRoom { room })?,
+    ) else {
+        return Ok(false);
+    };
+    let is_its = |alert: &Alert| alert.room == room && alert.cause == Cause::Invitation { by: said.row.sender };
+    Ok(invitation.rev < sent
+        && !invitation.has_ended(read)?
+        && matrix.start_of_stay(Some(Point::before(invitation.rev)), Point::END) <= Point::before(sent)
+        && alerts::of_user(read, user)?.iter().any(is_its))
 }
 
 /// Returns whether the user is still in the room to which they were added, and has neither read nor muted it.
