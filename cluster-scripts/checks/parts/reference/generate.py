@@ -20,7 +20,7 @@ UPDATE = "cluster-scripts/checks/reference --update"
 def with_former_names(text: str) -> Json:
     """Parses the document, and calls `RoomInput` by its alias `NewRoom`, as our own clients do."""
     schemas = json.loads(text)["components"]["schemas"]
-    names = {alias["anyOf"][0]["$ref"].rpartition("/")[2]: name for name, alias in schemas.items() if "x-internal" in alias}
+    names = {one["anyOf"][0]["$ref"].split("/")[-1]: name for name, one in schemas.items() if "x-internal" in one}
     for name, former in names.items():
         text = text.replace(f'/schemas/{name}"', f'/schemas/{former}"')
     document: Json = json.loads(text)
