@@ -20,7 +20,7 @@ use crate::error::Error;
 use crate::route::resolver::AddressOrder;
 use crate::route::{Choice, Hints, backoff};
 use crate::tls;
-use crate::wire::{Cluster, GET_CLUSTER, Problem};
+use crate::wire::{Cluster, GET_CLUSTER, NODE_LIST_HEADER, Problem};
 use final_error::{LastFailures, error_after_refusal, error_without_session, give_up};
 pub(crate) use limits::Limits;
 use probes::{LIVENESS_PROBES, READINESS_PROBES};
@@ -290,7 +290,9 @@ impl Client {
                     });
                 }
             };
-            if self.shared.route().record_hints(node, hints(response.headers())) {
+            let hints = hints(response.headers());
+            self.shared.record_list_tag(hints.list_tag);
+            if self.shared.route().record_hints(node, hints) {
                 self.discover_nodes_in_background(url);
             }
             if response.status().is_success() && take == ReadMode::Headers {
@@ -343,13 +345,16 @@ impl Client {
     /// Fetches the cluster's node URLs in the background. Until the leader's URL is known, writes go to a follower,
     /// which forwards them.
     pub(crate) fn discover_nodes_in_background(&self, url: &str) {
-        if !self.shared.is_discovery_due(Instant::now()) {
+        if self.shared.route().stays_with_proxy() || !self.shared.is_discovery_due(Instant::now()) {
             return;
         }
         let (client, url) = (self.clone(), url.to_owned());
         tokio::spawn(async move {
+            if client.shared.detect_proxy(&url).await {
+                return;
+            }
             match client.cluster_at(&url).await {
-                Ok(cluster) => client.shared.route().learn(&cluster),
+                Ok(cluster) => client.shared.learn(&cluster),
                 Err(error) => tracing::debug!(node = url, %error, "failed to learn the cluster's URLs"),
             }
         });
@@ -538,11 +543,12 @@ async fn read_body(response: &mut reqwest::Response, received: &AtomicUsize) -> 
     Ok(body.freeze())
 }
 
-fn hints(headers: &HeaderMap) -> Hints {
+pub(crate) fn hints(headers: &HeaderMap) -> Hints {
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     Hints {
         node: text("x-quorate-node").and_then(|id| id.parse().ok()),
         leader: text("x-quorate-leader").map(|id| id.parse().ok()),
+        list_tag: text(NODE_LIST_HEADER).and_then(|tag| tag.parse().ok()),
     }
 }
 

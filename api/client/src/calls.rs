@@ -12,6 +12,7 @@ mod enforcement;
 mod file_store;
 mod matrix;
 mod matrix_apps;
+mod node_list;
 mod settings;
 mod undo;
 
@@ -28,6 +29,7 @@ pub use self::enforcement::*;
 pub use self::file_store::*;
 pub use self::matrix::*;
 pub use self::matrix_apps::*;
+pub use self::node_list::*;
 pub use self::settings::*;
 pub use self::undo::*;
 

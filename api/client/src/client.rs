@@ -10,9 +10,11 @@ use crate::attempt::{Limits, RenewingSession};
 use crate::endpoint::path;
 use crate::error::Error;
 use crate::route::Route;
+use crate::route::following::Following;
 use crate::route::resolver::Resolver;
 use crate::secret;
 use crate::tls::{HTTP1, Trust};
+use crate::wire::Cluster;
 
 /// The settings of a client. The default has no credentials, so it acts as `root` on a cluster in open mode (`--auth
 /// open`).
@@ -84,6 +86,7 @@ pub(crate) struct Shared {
     pub(crate) trust: Option<Trust>,
     /// Locked only briefly, never across an await.
     route: Mutex<Route>,
+    pub(crate) following: Following,
     /// The last time that the nodes' URLs were requested from `/v1/cluster`.
     last_discovery: Mutex<Option<Instant>>,
 }
@@ -96,7 +99,8 @@ const SLOW_CONNECT: Duration = Duration::from_secs(5);
 impl Client {
     /// Creates a client. `endpoints` are the client URLs of one or more nodes: `http://host:port`, `https://host:port`,
     /// or `host:port` for HTTP. The client starts with the first endpoint, and fails over to the others and to nodes
-    /// that it learns about from the cluster.
+    /// that it learns about from the cluster. It follows nodes that join and leave. If all endpoints turn out to be
+    /// proxies, it stays with them.
     ///
     /// Certificates are verified against the system's certificate authorities. To use others, see [`Client::trusting`].
     ///
@@ -160,6 +164,7 @@ impl Client {
                 http,
                 resolver,
                 route: Mutex::new(Route::new(urls, trust.is_some())),
+                following: Following::default(),
                 trust,
                 last_discovery: Mutex::new(None),
             }),
@@ -301,7 +306,8 @@ impl Client {
         &self.options
     }
 
-    /// Returns the node URLs that calls may use: first the configured ones, then those learnt from the cluster.
+    /// Returns the URLs of the nodes: first the configured ones, then those learnt from the cluster. Nodes that have
+    /// left the cluster are omitted.
     pub fn endpoints(&self) -> Vec<String> {
         self.shared.route().urls()
     }
@@ -310,6 +316,11 @@ impl Client {
 impl Shared {
     pub(crate) fn route(&self) -> MutexGuard<'_, Route> {
         self.route.lock().expect("no holder of the route panics")
+    }
+
+    pub(crate) fn learn(&self, cluster: &Cluster) {
+        self.route().learn(cluster);
+        self.following.forget_tag();
     }
 
     /// Returns whether it is time to fetch the nodes' URLs again, and if so records the time.
@@ -342,7 +353,7 @@ fn identity(user: Option<&str>, token: Option<&str>) -> Result<HeaderMap, Error>
 }
 
 /// Normalizes an endpoint to `http://host:port` or `https://host:port`, without a trailing slash.
-fn parse_endpoint(text: &str) -> Result<String, Error> {
+pub(crate) fn parse_endpoint(text: &str) -> Result<String, Error> {
     let invalid = |why: &str| Error::Invalid(format!("endpoint {text:?}: {why}"));
     let text_with_scheme = if text.contains("://") {
         text.to_owned()

@@ -1,5 +1,7 @@
 //! Chooses the node for the next attempt, based on earlier responses. It does no IO and takes the time as an argument.
 
+pub(crate) mod following;
+mod listed;
 pub(crate) mod resolver;
 
 use std::time::{Duration, Instant};
@@ -17,8 +19,10 @@ const BACKOFF_MAX: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(crate) struct Route {
-    /// The configured nodes, followed by the learnt ones. Nodes are only appended, so indexes stay valid.
+    /// The configured nodes, followed by the learnt ones. No node is removed, so indexes stay valid.
     nodes: Vec<Node>,
+    /// The number of configured nodes.
+    given: usize,
     /// The index of the node for reads.
     preferred: usize,
     /// The index of the leader, which gets the writes. `None` if it is not known.
@@ -31,6 +35,7 @@ pub(crate) struct Route {
 }
 
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are learnt separately")]
 struct Node {
     url: String,
     /// The id of the node that last responded at this URL, or that advertises it.
@@ -41,6 +46,13 @@ struct Node {
     advertised_elsewhere: Option<(u64, String)>,
     /// Whether several nodes have responded at this URL.
     is_balancer: bool,
+    /// Whether a node has seen a proxy's headers, or the responding node has changed twice. One change may be a
+    /// replacement.
+    is_proxy: bool,
+    /// Whether the cluster's list of nodes has ever had this URL.
+    was_listed: bool,
+    /// Whether the node has left the cluster, so that its URL gets no requests.
+    has_left: bool,
     /// Whether the client has learned this URL from the cluster, and has never got a response there.
     is_unproven: bool,
     /// The number of failures since the node last served a request.
@@ -64,6 +76,8 @@ pub(crate) struct Hints {
     pub(crate) node: Option<u64>,
     /// `X-Quorate-Leader`. `Some(None)` if the node knows of no leader.
     pub(crate) leader: Option<Option<u64>>,
+    /// `X-Quorate-Node-List`.
+    pub(crate) list_tag: Option<u32>,
 }
 
 impl Route {
@@ -71,9 +85,9 @@ impl Route {
     pub(crate) fn new(urls: Vec<String>, encrypted: bool) -> Self {
         assert!(!urls.is_empty(), "a client has at least one endpoint");
         let plain = urls.iter().any(|url| url.starts_with("http://"));
-        let nodes = urls.into_iter().map(Node::new).collect();
         Self {
-            nodes,
+            given: urls.len(),
+            nodes: urls.into_iter().map(Node::new).collect(),
             preferred: 0,
             leader: None,
             plain,
@@ -84,15 +98,13 @@ impl Route {
     /// Chooses the leader for a write, or else the preferred node, or else the others in turn. Nodes in backoff are
     /// skipped. If all are in backoff, it chooses the one whose backoff ends first.
     pub(crate) fn choose(&self, write: bool, now: Instant) -> Choice {
-        let count = self.nodes.len();
         // Do not send writes directly to the leader if the client uses a load balancer. The nodes behind it often
         // cannot be reached directly, and they forward writes to the leader anyway.
         let leader = self.leader.filter(|_| write && !self.is_balancer(self.preferred));
         // The same holds for a leader at a private address, or with a certificate that this client does not trust.
         let leader = leader.filter(|index| !self.nodes[*index].is_unproven || self.nodes[*index].failures == 0);
-        let order = leader
-            .into_iter()
-            .chain((0..count).map(|step| (self.preferred + step) % count));
+        let leader = leader.filter(|index| self.is_usable(*index));
+        let order = leader.into_iter().chain(self.usable_from(self.preferred));
         let (index, wait) = order
             .map(|index| (index, self.nodes[index].wait(now)))
             .min_by_key(|(_, wait)| *wait)
@@ -104,12 +116,29 @@ impl Route {
         }
     }
 
+    fn is_usable(&self, index: usize) -> bool {
+        !self.nodes[index].has_left && (index < self.given || !self.stays_with_proxy())
+    }
+
+    /// Returns the indexes of the URLs that calls may use, in turn from `first`.
+    fn usable_from(&self, first: usize) -> impl Iterator<Item = usize> {
+        let all = (first..self.nodes.len()).chain(0..first);
+        all.filter(|index| self.is_usable(*index))
+    }
+
+    fn allows_scheme(&self, url: &str) -> bool {
+        self.plain && url.starts_with("http://") || self.encrypted && url.starts_with("https://")
+    }
+
     /// Records the node id and leader id from a response's headers. Returns whether they name a leader whose URL is not
     /// known yet.
     pub(crate) fn record_hints(&mut self, index: usize, hints: Hints) -> bool {
         if hints.node.is_some() {
             let node = &mut self.nodes[index];
-            node.is_balancer |= !node.is_advertised && node.id.is_some() && node.id != hints.node;
+            let is_own = node.is_advertised || node.was_listed;
+            let has_changed = !is_own && node.id.is_some() && node.id != hints.node;
+            node.is_proxy |= node.is_balancer && has_changed;
+            node.is_balancer |= has_changed;
             (node.id, node.is_unproven) = (hints.node, false);
         }
         if let Some(leader) = hints.leader {
@@ -146,8 +175,7 @@ impl Route {
     pub(crate) fn learn(&mut self, cluster: &Cluster) {
         for member in &cluster.nodes {
             let url = member.client_url.trim_end_matches('/');
-            let usable = self.plain && url.starts_with("http://") || self.encrypted && url.starts_with("https://");
-            if !usable {
+            if !self.allows_scheme(url) {
                 continue;
             }
             // Match by id too, because a node may have been reached at a URL other than the one that it advertises.
@@ -158,7 +186,7 @@ impl Route {
             match known {
                 Some(index) => {
                     let node = &mut self.nodes[index];
-                    node.id = Some(member.id);
+                    (node.id, node.has_left) = (Some(member.id), false);
                     node.advertised_elsewhere = (node.url != url).then(|| (member.id, url.to_owned()));
                 }
                 None if self.nodes.len() < NODES_MAX => {
@@ -182,7 +210,7 @@ impl Route {
     /// Returns the URLs that lead to a node, with their indexes: those where it has responded, load balancers, and its
     /// advertised URL. `with_guesses` appends all other URLs that might be load balancers.
     pub(crate) fn urls_for(&self, id: u64, with_guesses: bool) -> Vec<(usize, String)> {
-        let nodes = self.nodes.iter().enumerate();
+        let nodes = self.nodes.iter().enumerate().filter(|(_, node)| !node.has_left);
         let (known, others): (Vec<_>, Vec<_>) = nodes.partition(|(_, node)| node.id == Some(id) || node.is_balancer);
         let guesses = others
             .into_iter()
@@ -212,15 +240,30 @@ impl Route {
 
     /// Returns whether the URL with this index leads to one node, and there are other URLs to use instead.
     pub(crate) fn has_alternative_to(&self, index: usize) -> bool {
-        self.nodes.len() > 1 && !self.is_balancer(index)
+        self.nodes() > 1 && !self.is_balancer(index)
     }
 
     pub(crate) fn nodes(&self) -> usize {
-        self.nodes.len()
+        self.usable_from(0).count()
     }
 
+    pub(crate) fn url(&self, index: usize) -> String {
+        self.nodes[index].url.clone()
+    }
+
+    /// Returns the URLs that calls may use, with their indexes.
+    pub(crate) fn indexed_urls(&self) -> Vec<(usize, String)> {
+        self.usable_from(0).map(|index| (index, self.url(index))).collect()
+    }
+
+    fn urls_from_preferred(&self) -> Vec<String> {
+        self.usable_from(self.preferred).map(|index| self.url(index)).collect()
+    }
+
+    /// Returns the URLs of all nodes that have not left, also of those behind a proxy.
     pub(crate) fn urls(&self) -> Vec<String> {
-        self.nodes.iter().map(|node| node.url.clone()).collect()
+        let present = self.nodes.iter().filter(|node| !node.has_left);
+        present.map(|node| node.url.clone()).collect()
     }
 }
 
@@ -232,6 +275,9 @@ impl Node {
             is_advertised: false,
             advertised_elsewhere: None,
             is_balancer: false,
+            is_proxy: false,
+            was_listed: false,
+            has_left: false,
             is_unproven: false,
             failures: 0,
             not_before: None,
@@ -266,6 +312,7 @@ mod tests {
         Hints {
             node: Some(node),
             leader: Some(Some(leader)),
+            list_tag: None,
         }
     }
 
@@ -363,7 +410,8 @@ mod tests {
             0,
             Hints {
                 node: Some(1),
-                leader: Some(None)
+                leader: Some(None),
+                list_tag: None,
             }
         ));
         assert_eq!(route.choose(true, now).index, 0, "the leader is not known any more");

@@ -202,7 +202,7 @@ impl RoomStream {
             self.position = began.and_then(|value| value.to_str().ok()).map(str::to_owned);
         }
         Ok(Connection {
-            url: self.client.shared.route().urls().swap_remove(opened.node),
+            url: self.client.shared.route().url(opened.node),
             response: opened.response,
             decoder: Decoder::default(),
             node: opened.node,

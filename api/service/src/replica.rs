@@ -90,6 +90,24 @@ pub trait Replica: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// Returns the cluster's id, its nodes and their tag, as far as this node knows them.
+    #[doc(hidden)]
+    fn node_list(&self) -> quorate_client::wire::NodeList {
+        quorate_client::wire::NodeList::default()
+    }
+
+    /// Returns the tag of [`Self::node_list`]. Every response asks for it.
+    #[doc(hidden)]
+    fn node_list_tag(&self) -> u32 {
+        0
+    }
+
+    /// Returns the client URLs of nodes that have left, as far as this node remembers them.
+    #[doc(hidden)]
+    fn former_client_urls(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Returns `Ok` if this node knows the leader and has applied the log up to the commit index that it obtained from
     /// the leader. Otherwise returns the reason why the node is not ready.
     fn readiness(&self) -> Result<(), String>;

@@ -15,6 +15,7 @@ use crate::admission::rate_limit::RateLimiter;
 use crate::admission::user_rate::UserRate;
 use crate::audit::{self, Audit};
 use crate::auth::accounts::Accounts;
+use crate::auth::hand_over::HandOvers;
 use crate::auth::issuers::Issuers;
 use crate::auth::key_use::KeyUse;
 use crate::auth::password::Hasher;
@@ -66,6 +67,8 @@ pub struct Service {
     pub outgoing: Arc<Outgoing>,
     #[doc(hidden)]
     pub previews: Fetcher,
+    #[doc(hidden)]
+    pub hand_overs: HandOvers,
     pub audit: Arc<Audit>,
     /// Cancelled when the server begins to shut down, which ends all streams.
     pub closing: CancellationToken,
@@ -145,6 +148,7 @@ impl Service {
             hubs: Mutex::default(),
             checks,
             tails: Tails::default(),
+            hand_overs: HandOvers::default(),
             ephemeral_rate: RateLimiter::new(signals::RATE),
             replica,
             limits,

@@ -20,6 +20,7 @@ pub(crate) const X_LEADER: HeaderName = HeaderName::from_static("x-quorate-leade
 pub(crate) const X_LEVEL: HeaderName = HeaderName::from_static("x-quorate-level");
 pub(crate) const X_MIN_POSITION: HeaderName = HeaderName::from_static("x-quorate-min-position");
 pub(crate) const X_NODE: HeaderName = HeaderName::from_static("x-quorate-node");
+pub(crate) const X_NODE_LIST: HeaderName = HeaderName::from_static(quorate_client::wire::NODE_LIST_HEADER);
 pub(crate) const X_POSITION: HeaderName = HeaderName::from_static("x-quorate-position");
 pub(crate) const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 pub(crate) const X_SHA256: HeaderName = HeaderName::from_static(quorate_client::wire::SHA256_HEADER);

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use crate::http::header_names::{
     IDEMPOTENCY_KEY, IDEMPOTENCY_REPLAYED, IF_LOCK, REQUEST_TIMEOUT_MS, X_ACCEL_BUFFERING, X_FILES_LOST, X_LEADER,
-    X_LEVEL, X_MIN_POSITION, X_NODE, X_POSITION, X_REQUEST_ID, X_SHA256, X_TERM, X_USER,
+    X_LEVEL, X_MIN_POSITION, X_NODE, X_NODE_LIST, X_POSITION, X_REQUEST_ID, X_SHA256, X_TERM, X_USER,
 };
 
 /// How the middleware treats a route.
@@ -68,6 +68,8 @@ pub(crate) struct Operation {
     /// The concurrency class, or `None` if the operation is served even when the node is overloaded.
     pub(crate) class: Option<Class>,
     pub(crate) rate: RatePolicy,
+    /// The longest body, if that is less than the node's limit.
+    pub(crate) body_bytes_max: usize,
     /// Whether the token may be offered as a WebSocket subprotocol, because a browser cannot set headers there.
     pub(crate) takes_subprotocol_token: bool,
     /// The `operationId`, which generated clients use as the method name.
@@ -369,6 +371,7 @@ impl Operation {
             rule,
             class,
             rate,
+            body_bytes_max: usize::MAX,
             takes_subprotocol_token: false,
             id: camel_case(endpoint.name),
             tag: "",
@@ -674,7 +677,7 @@ impl Operation {
 
     /// Returns the headers that the middleware adds to every response, including errors.
     pub(crate) fn standard_headers(&self) -> Vec<HeaderName> {
-        let mut headers = vec![X_REQUEST_ID, X_NODE, X_LEADER, X_TERM, X_POSITION];
+        let mut headers = vec![X_REQUEST_ID, X_NODE, X_LEADER, X_TERM, X_NODE_LIST, X_POSITION];
         if self.rule == RouteKind::Read {
             headers.push(X_LEVEL);
         }

@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 use super::schemas::Schemas;
 use crate::http::header_names::{
     IDEMPOTENCY_KEY, IDEMPOTENCY_REPLAYED, IF_LOCK, IF_UNENCRYPTED, LAST_EVENT_ID, REQUEST_TIMEOUT_MS,
-    X_ACCEL_BUFFERING, X_FILES_LOST, X_LATE, X_LEADER, X_LEVEL, X_MIN_POSITION, X_NODE, X_POSITION, X_REQUEST_ID,
-    X_SHA256, X_TERM, X_USER,
+    X_ACCEL_BUFFERING, X_FILES_LOST, X_LATE, X_LEADER, X_LEVEL, X_MIN_POSITION, X_NODE, X_NODE_LIST, X_POSITION,
+    X_REQUEST_ID, X_SHA256, X_TERM, X_USER,
 };
 use crate::http::operation::{Occurrence, Operation, Parameter};
 
@@ -151,6 +151,11 @@ pub(super) fn response_header(name: &HeaderName) -> (&'static str, Value) {
             "The leader's id according to this node. Empty if no leader is known.",
         ),
         name if *name == X_TERM => ("X-Quorate-Term", json!({"type": "integer"}), "The Raft term."),
+        name if *name == X_NODE_LIST => (
+            "X-Quorate-Node-List",
+            json!({"type": "string"}),
+            "An opaque tag that changes with the nodes that `GET /v1/nodes` lists.",
+        ),
         name if *name == X_POSITION => (
             "X-Quorate-Position",
             json!({"type": "string"}),

@@ -8,18 +8,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::{HeaderName, HeaderValue, Method, header};
+use quorate_client::wire::LIST_NODES;
 use quorate_service::Service;
 use tower_http::cors::{AllowHeaders, AllowOrigin, CorsLayer};
 
 use crate::http::header_names::{
-    IDEMPOTENCY_REPLAYED, X_LATE, X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM,
+    IDEMPOTENCY_REPLAYED, X_LATE, X_LEADER, X_LEVEL, X_NODE, X_NODE_LIST, X_POSITION, X_REQUEST_ID, X_TERM,
 };
 
 /// How long a browser may cache a preflight response. This is Chromium's maximum.
 const PREFLIGHT_MAX_AGE: Duration = Duration::from_secs(7200);
 
 /// The response headers that pages may read.
-const EXPOSED: [HeaderName; 17] = [
+const EXPOSED: [HeaderName; 19] = [
     header::ACCEPT_RANGES,
     header::CONTENT_DISPOSITION,
     header::CONTENT_RANGE,
@@ -27,6 +28,7 @@ const EXPOSED: [HeaderName; 17] = [
     header::LINK,
     header::LOCATION,
     header::RETRY_AFTER,
+    header::WWW_AUTHENTICATE,
     HeaderName::from_static("ratelimit"),
     HeaderName::from_static("ratelimit-policy"),
     IDEMPOTENCY_REPLAYED,
@@ -34,6 +36,7 @@ const EXPOSED: [HeaderName; 17] = [
     X_LEADER,
     X_LEVEL,
     X_NODE,
+    X_NODE_LIST,
     X_POSITION,
     X_REQUEST_ID,
     X_TERM,
@@ -46,8 +49,10 @@ pub(crate) fn layer(service: &Arc<Service>) -> Option<CorsLayer> {
     }
     let service = Arc::clone(service);
     // The nodes' own origins are trusted, so that a page served by one node can fail over to another.
-    let may_ask = move |origin: &HeaderValue, _: &http::request::Parts| {
-        origin.to_str().is_ok_and(|origin| service.trusts_origin(origin))
+    let may_ask = move |origin: &HeaderValue, request: &http::request::Parts| {
+        let is_allowed = |origin| service.trusts_origin(origin) || service.is_or_was_node(origin);
+        // A page whose node is forgotten can still show its user where the cluster is now.
+        request.uri.path() == LIST_NODES.path || origin.to_str().is_ok_and(is_allowed)
     };
     let methods = [Method::GET, Method::POST, Method::PUT, Method::PATCH, Method::DELETE];
     let layer = CorsLayer::new()

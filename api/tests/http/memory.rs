@@ -452,6 +452,18 @@ impl Replica for MemoryReplica {
         [7101, 7102].map(|port| format!("http://127.0.0.1:{port}")).into()
     }
 
+    fn node_list(&self) -> quorate_client::wire::NodeList {
+        let mut list = quorate_client::wire::NodeList::default();
+        let node = |(id, url)| quorate_client::wire::ListedNode::new(id, url, false);
+        list.tag = self.node_list_tag().to_string();
+        list.nodes = (1..).zip(self.client_urls()).map(node).collect();
+        list
+    }
+
+    fn former_client_urls(&self) -> Vec<String> {
+        vec!["http://127.0.0.1:7100".to_owned()]
+    }
+
     fn search(&self) -> Option<Search> {
         Some(self.index(u64::MAX, |_| ()).search())
     }

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use quorate_client::wire::{BackupCheck, Finding};
+use quorate_client::wire::{BackupCheck, Finding, NodeList};
 use quorate_search::Search;
 use quorate_service::files::store::SharedFileStore;
 use quorate_service::replica::{
@@ -124,6 +124,21 @@ impl<S: StateStore> Replica for NodeCore<S> {
             .into_values()
             .map(|member| member.client_url)
             .collect()
+    }
+
+    fn node_list(&self) -> NodeList {
+        let mut list = NodeList::default();
+        list.cluster_id = self.book.cluster_id().unwrap_or_default();
+        (list.tag, list.nodes) = self.book.listing(|it| (it.tag.to_string(), it.nodes.clone()));
+        list
+    }
+
+    fn node_list_tag(&self) -> u32 {
+        self.book.listing(|listing| listing.tag)
+    }
+
+    fn former_client_urls(&self) -> Vec<String> {
+        self.book.listing(|listing| listing.former_urls(Instant::now()))
     }
 
     fn readiness(&self) -> Result<(), String> {

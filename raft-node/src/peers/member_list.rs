@@ -4,10 +4,12 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, RwLock};
+use std::time::Instant;
 
 use tokio::sync::watch;
 
 use super::confirmed::{Confirmations, Progress};
+use super::listing::Listing;
 use crate::config::InitialMember;
 use crate::raft::types::{Member, Membership};
 
@@ -33,6 +35,7 @@ struct Peers {
     /// addresses, but the log cannot record them until a majority has connected.
     hints: BTreeMap<u64, InitialMember>,
     members: BTreeMap<u64, Member>,
+    listing: Listing,
     /// The store ids of former members, by node id.
     removed: Arc<BTreeMap<u64, u128>>,
     /// The node that the leader is contacting in order to add it as a learner.
@@ -99,7 +102,12 @@ impl MemberList {
     /// Replaces the members. Called whenever the effective membership changes.
     pub fn set_members(&self, membership: &Membership) {
         self.write().members = membership.nodes().map(|(id, member)| (*id, member.clone())).collect();
+        self.write().listing.update(membership, Instant::now());
         self.notify();
+    }
+
+    pub(crate) fn listing<T>(&self, read: impl FnOnce(&Listing) -> T) -> T {
+        read(&self.read().listing)
     }
 
     pub fn set_removed(&self, removed: Arc<BTreeMap<u64, u128>>) {

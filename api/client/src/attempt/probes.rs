@@ -115,8 +115,8 @@ impl Client {
                 sleep(LEADER_POLL_INTERVAL).await;
             }
         };
-        let urls = self.shared.route().urls();
-        let others = urls.into_iter().enumerate().filter(|(_, url)| url != silent_url);
+        let urls = self.shared.route().indexed_urls();
+        let others = urls.into_iter().filter(|(_, url)| url != silent_url);
         match others.map(ask).collect::<FuturesUnordered<_>>().next().await {
             Some(successor) => format!("the leader did not respond, and node {successor} has replaced it"),
             None => std::future::pending().await,

@@ -447,6 +447,7 @@ async fn a_root_token_that_only_the_leader_refuses_is_tried_at_another_node() {
             crate::route::Hints {
                 node,
                 leader: leader_id,
+                list_tag: None,
             },
         );
         assert_eq!(client.send("r", &hello()).await.is_ok(), is_sent, "{token}");

@@ -285,7 +285,7 @@ impl Client {
     /// Returns the cluster as seen by the first node that responds, and adds the nodes' URLs to this client.
     pub async fn cluster(&self) -> Result<Cluster, Error> {
         let cluster = self.call(GET_CLUSTER, [])?.await?;
-        self.shared.route().learn(&cluster);
+        self.shared.learn(&cluster);
         Ok(cluster)
     }
 

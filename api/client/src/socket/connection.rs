@@ -64,7 +64,7 @@ impl Connection {
             .headers_mut()
             .insert(SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(SUBPROTOCOL));
         let begun = async {
-            let (stream, _) = client_async(request, socket).await.map_err(open_error)?;
+            let (stream, response) = client_async(request, socket).await.map_err(open_error)?;
             let mut this = Self {
                 stream,
                 unflushed: false,
@@ -77,6 +77,7 @@ impl Connection {
                         let hints = Hints {
                             node: Some(hello.node),
                             leader: Some(hello.leader),
+                            ..crate::attempt::hints(response.headers())
                         };
                         return Ok((this, hints));
                     }

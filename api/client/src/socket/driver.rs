@@ -129,6 +129,7 @@ impl Driver {
             let opened = self.open(&choice.url).await;
             match opened {
                 Ok((connection, hints)) => {
+                    self.client.shared.record_list_tag(hints.list_tag);
                     let (unknown, better) = {
                         let mut route = self.client.shared.route();
                         (

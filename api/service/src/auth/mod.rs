@@ -3,9 +3,13 @@
 pub mod accounts;
 #[doc(hidden)]
 pub mod apps;
+#[doc(hidden)]
+pub mod assistants;
 mod authenticate;
 pub mod codes;
 pub mod confirmation;
+#[doc(hidden)]
+pub mod hand_over;
 #[doc(hidden)]
 pub mod invite_links;
 pub mod issuers;

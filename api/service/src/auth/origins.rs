@@ -7,15 +7,22 @@ use crate::service::Service;
 impl Service {
     /// Returns whether pages of this origin may call the API, use passkeys, and receive the result of a sign-in.
     pub fn trusts_origin(&self, origin: &str) -> bool {
-        let is_node = || {
-            let nodes = self.replica.client_urls();
-            let mut origins = nodes.iter().filter_map(|url| origin_of(url).ok());
-            origins.any(|node| normalize_localhost(&node) == normalize_localhost(origin))
-        };
         let settings = self.settings();
         let mut given = settings.cors_origins.iter().chain(&settings.public_url);
-        given.any(|given| given == origin) || is_node()
+        given.any(|given| given == origin) || has_origin(&self.replica.client_urls(), origin)
     }
+
+    /// Returns whether a present or former node has this origin. The open pages of a former node may still call the
+    /// API. They get no other trust, because somebody else may have the address by now.
+    #[doc(hidden)]
+    pub fn is_or_was_node(&self, origin: &str) -> bool {
+        has_origin(&self.replica.client_urls(), origin) || has_origin(&self.replica.former_client_urls(), origin)
+    }
+}
+
+fn has_origin(urls: &[String], origin: &str) -> bool {
+    let mut origins = urls.iter().filter_map(|url| origin_of(url).ok());
+    origins.any(|node| normalize_localhost(&node) == normalize_localhost(origin))
 }
 
 /// Treats `localhost` as 127.0.0.1, because people type the name while nodes advertise the address.

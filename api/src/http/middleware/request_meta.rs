@@ -12,7 +12,7 @@ use quorate_service::admission::rate_limit::Verdict;
 use super::access_log::{AccessLog, method_label};
 use super::user_rate::USER_POLICY;
 use crate::http::header_names::{
-    X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM, X_USER, number_header, position_header,
+    X_LEADER, X_LEVEL, X_NODE, X_NODE_LIST, X_POSITION, X_REQUEST_ID, X_TERM, X_USER, number_header, position_header,
 };
 use crate::http::headers;
 use crate::http::operation::{Operation, RatePolicy, RouteKind};
@@ -86,6 +86,7 @@ impl RequestMeta {
             status.leader.map_or(HeaderValue::from_static(""), number_header),
         );
         headers.insert(X_TERM, number_header(status.term));
+        headers.insert(X_NODE_LIST, HeaderValue::from(service.replica.node_list_tag()));
         if !headers.contains_key(X_POSITION) {
             headers.insert(X_POSITION, position_header(status.position));
         }

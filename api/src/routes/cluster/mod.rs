@@ -10,6 +10,7 @@ mod health;
 mod matrix;
 mod matrix_apps;
 mod metrics;
+mod node_list;
 mod nodes;
 mod settings;
 pub(crate) mod status;
@@ -21,6 +22,7 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = app_services::routes(table);
     table = matrix_apps::routes(table);
     table = status::routes(table);
+    table = node_list::routes(table);
     table = nodes::routes(table);
     table = settings::routes(table);
     table = enforcement::routes(table);

@@ -2,6 +2,7 @@
 
 mod cors;
 mod http2;
+mod node_list;
 mod other_protocol;
 pub(crate) mod sockets;
 mod tls;

@@ -142,9 +142,9 @@ fn path(route: &Route) -> Vec<Case> {
             "{user}" | "{room}" | "{lock}" | "{key}" | "{name}" | "{device}" | "{app}" | "{backup}" => &names,
             "{seq}" | "{id}" | "{session}" | "{report}" | "{deletion}" | "{piece}" => &["one", "-1", "1.5", "%31"],
             "{entry}" => &["tea", "hook-0", "hook-x", "%zz"],
-            "{user_id}" => &["one", "-1", "1.5"],
+            "{user_id}" | "{assistant}" => &["one", "-1", "1.5"],
             "{emoji}" => &["%zz", "a%20b", "Party", "a%3A", &long],
-            "{asset}" => &["%zz", "%ff"],
+            "{asset}" | "{ticket}" => &["%zz", "%ff"],
             "{file}" => &["abc", "%zz", "0123456789ABCDEF0123456789ABCDEF"],
             fixed => {
                 assert!(!fixed.starts_with('{'), "the table has no bad value of {fixed}");

@@ -150,6 +150,7 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
         (_, pattern, "conflict") if pattern.contains("/access") => Some("only below cluster version 7"),
         (_, "/v1/me/notifications/preferences", "conflict") => Some("only below cluster version 7"),
         ("DELETE", "/v1/me/reminders/{name}", "conflict") => Some("only below cluster version 6"),
+        ("DELETE", "/v1/me/assistants/{assistant}", "conflict") => Some("only below cluster version 7"),
         ("PATCH", "/v1/policy/advice", "conflict") => Some("only below cluster version 7"),
         (_, "/v1/team" | "/v1/emoji/{emoji}", "conflict") => Some("only below cluster version 7, or at a limit"),
         ("PUT", "/v1/emoji/{emoji}", "not_found") => Some("a missing emoji is created"),
@@ -315,7 +316,8 @@ fn check(case: &Case, node: &Node, reply: &Reply) {
     }
 
     let is_route = case.request.path().starts_with("/v1/") || case.request.path().starts_with("/api/");
-    let is_route = is_route && !["/v1/sign-in", "/v1/mail"].contains(&case.request.path());
+    let is_route = is_route && !["/v1/sign-in", "/v1/mail", "/v1/nodes"].contains(&case.request.path());
+    let is_route = is_route && !case.request.path().starts_with("/v1/hand-overs/");
     let level = match case.request.target.split_once("level=") {
         _ if !is_route || case.request.method != "GET" || case.request.path().ends_with(NOWHERE) => "",
         None => "linearizable",

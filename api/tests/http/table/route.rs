@@ -144,6 +144,7 @@ impl Route {
         !self.is_read()
             && [
                 "/v1/files/{file}/link",
+                "/v1/me/hand-over",
                 "/v1/me/totp/begin",
                 "/v1/presence",
                 "/v1/push/apps/{app}/test",
