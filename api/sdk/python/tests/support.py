@@ -100,7 +100,7 @@ class Network(Connections):
         if not str(request.url).startswith(tuple(self.reachable)):
             raise httpx.ConnectError("the test has cut off this node")
         response = await super().handle_async_request(request)
-        if request.url.path == "/livez":
+        if request.url.path in ("/livez", "/v1/nodes"):
             return response
         self.exchanges.append((request, response))
         if self.lose and request.url.path.endswith(self.lose) and response.is_success:

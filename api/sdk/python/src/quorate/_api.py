@@ -45,6 +45,7 @@ AT_READ_NODE = (
     "POST /v1/invite-links/recipients",
     "POST /v1/mail/test",
     "POST /v1/me/confirmation/begin",
+    "POST /v1/me/hand-over",
     "POST /v1/me/passkeys/begin",
     "POST /v1/me/totp/begin",
     "PUT /v1/presence",

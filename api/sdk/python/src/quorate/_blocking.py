@@ -88,6 +88,7 @@ class Room(_Facade[AsyncRoom]):
     redact = _call(AsyncRoom.redact)
     link_previews = _call(AsyncRoom.link_previews)
     remove_link_previews = _call(AsyncRoom.remove_link_previews)
+    press = _call(AsyncRoom.press)
     react = _call(AsyncRoom.react)
     unreact = _call(AsyncRoom.unreact)
     mark_read = _call(AsyncRoom.mark_read)
@@ -149,6 +150,7 @@ class Quorate(_Facade[AsyncQuorate]):
         http: Http | None = None,
         get_jwt: GetJwt | None = None,
         get_jwt_ms: int = 10_000,
+        follow_cluster: bool = True,
     ) -> None:
         inner = AsyncQuorate(
             nodes,
@@ -160,6 +162,7 @@ class Quorate(_Facade[AsyncQuorate]):
             http=http,
             get_jwt=get_jwt,
             get_jwt_ms=get_jwt_ms,
+            follow_cluster=follow_cluster,
         )
         super().__init__(Loop(inner._api.transport.resources), inner)
 

@@ -43,6 +43,7 @@ class AsyncQuorate:
         http: Http | None = None,
         get_jwt: GetJwt | None = None,
         get_jwt_ms: int = 10_000,
+        follow_cluster: bool = True,
     ) -> None:
         """
         Args:
@@ -57,6 +58,8 @@ class AsyncQuorate:
             get_jwt: Returns a JSON Web Token, or None if the user has signed out of your app. It is called for the
                 first request, before the session ends, and when it has ended. It runs on a thread unless it is `async`.
             get_jwt_ms: The time after which a call of `get_jwt` counts as failed.
+            follow_cluster: Whether to learn of nodes that join and leave. The client does so only if one of `nodes` is
+                a node's own URL.
         """
         if token is not None and user is not None:
             raise ValueError("give a token or a user, not both")
@@ -73,7 +76,8 @@ class AsyncQuorate:
             credentials["x-quorate-user"] = segment(user)
         cluster = Nodes(nodes)
         http = http or partial(default_http, [node.url for node in cluster.all], ca_file and abspath(ca_file))
-        api = Api(Transport(Resources(cluster, http)), Caller(credentials), deadline_ms / 1000, attempt_ms / 1000)
+        transport = Transport(Resources(cluster, http, follow_cluster))
+        api = Api(transport, Caller(credentials), deadline_ms / 1000, attempt_ms / 1000)
         self._api = api if get_jwt is None else replace(api, caller=RenewingCaller(api, get_jwt, get_jwt_ms / 1000))
 
     async def __aenter__(self) -> Self:
@@ -151,6 +155,14 @@ class AsyncQuorate:
     async def end_access(self, user: str, entry: str) -> None:
         """Ends the entry of `access` that has this `id`."""
         await self._api.call("DELETE", f"/v1/users/{segment(user)}/access/{segment(entry)}")
+
+    async def assistants(self) -> models.AssistantList:
+        """Returns the assistants that the caller has connected to `/mcp`."""
+        return cast(models.AssistantList, await self._api.call("GET", "/v1/me/assistants"))
+
+    async def disconnect_assistant(self, assistant: int) -> None:
+        """Ends the access of one of the caller's assistants."""
+        await self._api.call("DELETE", f"/v1/me/assistants/{assistant}")
 
     async def end_all_access(self, user: str) -> int:
         """Ends all entries except this session and the ways to sign in. Returns their number."""

@@ -62,7 +62,7 @@ class Node:
 class Nodes:
     def __init__(self, urls: str | Iterable[str]) -> None:
         self.all = [
-            Node(url) for url in {_checked(url) for url in (urls.split(",") if isinstance(urls, str) else urls)}
+            Node(url) for url in {checked_url(url) for url in (urls.split(",") if isinstance(urls, str) else urls)}
         ]
         if not self.all:
             raise ValueError("give the URL of at least one node")
@@ -86,6 +86,15 @@ class Nodes:
             return leader
         return min(self.all, key=lambda node: (max(node.not_before, now), node.failures, node is not self.preferred))
 
+    def remove(self, node: Node) -> bool:
+        """Returns False for the last node, which stays."""
+        if len(self.all) == 1:
+            return False
+        self.all.remove(node)
+        if self.preferred is node:
+            self.preferred = random.choice(self.all)
+        return True
+
     def record_attempt(self, node: Node) -> None:
         """Lets an attempt watch for a silent leader, even if only another node has said that this one leads."""
         if node is self.leader:
@@ -103,7 +112,7 @@ class Nodes:
         node.failures, node.not_before = 0, 0
         self.answered_last = node
         # Reads and feeds do not follow the writes, so that they stay spread over the nodes.
-        if not was_chosen_as_leader:
+        if not was_chosen_as_leader and node in self.all:
             self.preferred = node
 
     def begin_search(self) -> list[Node]:
@@ -118,7 +127,7 @@ class Nodes:
         return bool(self._named_leader_id) and not self.preferred.is_balancer
 
 
-def _checked(url: str) -> str:
+def checked_url(url: str) -> str:
     parts = urlsplit(url.strip())
     if parts.scheme not in ("http", "https") or not parts.hostname or parts.query or parts.fragment:
         raise ValueError(f"{url!r} is not the URL of a node, such as https://chat.example.org")

@@ -9,8 +9,9 @@ from typing import Any, TypeVar
 
 import httpx
 
+from ._following import Following
 from ._leader import LeaderWatch, identify
-from ._nodes import Nodes
+from ._nodes import Node, Nodes
 
 T = TypeVar("T")
 Http = httpx.AsyncClient | Callable[[], httpx.AsyncClient]
@@ -29,20 +30,18 @@ _closing: set[asyncio.Task[None]] = set()
 
 
 class Resources:
-    def __init__(self, nodes: Nodes, http: Http) -> None:
+    def __init__(self, nodes: Nodes, http: Http, follows_cluster: bool = True) -> None:
         self.has_callers_http = isinstance(http, httpx.AsyncClient)
         self.is_closed = False
-        self._http = http
+        self._http, self._follows_cluster = http, follows_cluster
+        self._given = [node.url for node in nodes.all]
         self._reset(nodes)
 
     def _reset(self, nodes: Nodes) -> None:
         self.http = self._http if isinstance(self._http, httpx.AsyncClient) else self._http()
         self.nodes = nodes
-        self.watches = {
-            (node, is_long_poll): LeaderWatch(self.http, node, nodes.all, is_long_poll)
-            for node in nodes.all
-            for is_long_poll in (False, True)
-        }
+        self.following = Following(self.http, nodes, self._given, self._follows_cluster)
+        self._watches: dict[tuple[Node, bool], LeaderWatch] = {}
         self._search: asyncio.Task[None] | None = None
         self._may_search = True
         self.open_feeds = 0
@@ -68,6 +67,12 @@ class Resources:
         if self._loop is not asyncio.get_running_loop():
             raise RuntimeError("this client was used on another event loop: create one client for each loop")
 
+    def watch(self, leader: Node, is_long_poll: bool) -> LeaderWatch:
+        if (leader, is_long_poll) not in self._watches:
+            self._watches = {key: watch for key, watch in self._watches.items() if key[0] in self.nodes.all}
+            self._watches[leader, is_long_poll] = LeaderWatch(self.http, leader, self.nodes.all, is_long_poll)
+        return self._watches[leader, is_long_poll]
+
     def find_leader(self) -> None:
         """Searches for the leader's URL in the background, if that is due. `close` ends the search."""
         if self._may_search and (self._search is None or self._search.done()) and (nodes := self.nodes.begin_search()):
@@ -76,9 +81,14 @@ class Resources:
     async def stop_searching(self) -> None:
         """Begins no further search, and gives a running one time to connect. Only then may it be cancelled."""
         self._may_search = False
+        self.following.stop()
         for _ in range(SEARCH_END_STEPS):
-            if self._search and not self._search.done():
-                await asyncio.wait([self._search], timeout=SEARCH_END_STEP_S)
+            if searches := self._searches():
+                await asyncio.wait(searches, timeout=SEARCH_END_STEP_S)
+
+    def _searches(self) -> list[asyncio.Task[None]]:
+        """Returns the running searches for the leader and for new nodes."""
+        return [task for task in (self._search, self.following.task) if task and not task.done()]
 
     def finish(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Starts work that goes on if its caller is cancelled. `close` waits for it."""
@@ -110,8 +120,10 @@ class Resources:
                 await self.stop_searching()
         finally:
             self.is_closed = True
-            if is_ours and self._search and self._search.cancel():
-                await asyncio.wait([self._search])
+            if is_ours:
+                self.following.stop()
+            if is_ours and (searches := [task for task in self._searches() if task.cancel()]):
+                await asyncio.wait(searches)
             if (is_ours or not self._loop) and not (is_dropped and self.has_callers_http):
                 await self.http.aclose()
 

@@ -153,7 +153,7 @@ class Transport:
 
         http, watching = self.resources.http, ExitStack()
         if request.may_abandon and node.leader_id is not None:
-            watching.enter_context(self.resources.watches[node, request.wait_s > 0].waiting())
+            watching.enter_context(self.resources.watch(node, request.wait_s > 0).waiting())
         sent_at = monotonic()
         try:
             async with node.timeout(left_s) if request.may_abandon else asyncio.timeout(left_s) as timeout:
@@ -167,6 +167,7 @@ class Transport:
                 )
                 response = await http.send(outgoing, stream=request.streams_response, follow_redirects=False)
                 self.nodes.record_roles(node, response.headers)
+                self.resources.following.record_tag(response.headers.get("x-quorate-node-list"))
                 if response.is_success or response.status_code == 304:
                     if is_from_node(request.method, request.target, response, request.streams_response):
                         return response
