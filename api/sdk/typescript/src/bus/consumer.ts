@@ -6,6 +6,7 @@ import type { Change } from "./changes.js";
 import type { Deadline } from "./deadline.js";
 import { Lease, type LeaseTerms } from "./lease.js";
 import { POLL_MS, type AbortOptions, logError, withRetries } from "./retry.js";
+import { boundaryAt, fromUtf8, toUtf8 } from "../util/utf8.js";
 
 /** The maximum number of deliveries in one `next` or `ack` request. */
 const DELIVERIES_MAX = 1000;
@@ -307,7 +308,6 @@ export class Consumer {
  */
 function reasonOf(error: unknown): string | undefined {
   const line = (error instanceof Error ? error.message : String(error)).replace(/\p{Cc}+/gu, " ").trim();
-  const bytes = new Uint8Array(REASON_BYTES_MAX);
-  const { written } = new TextEncoder().encodeInto(line, bytes);
-  return new TextDecoder().decode(bytes.subarray(0, written)) || undefined;
+  const bytes = toUtf8(line);
+  return fromUtf8(bytes.subarray(0, boundaryAt(bytes, REASON_BYTES_MAX))) || undefined;
 }

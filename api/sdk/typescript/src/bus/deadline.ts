@@ -1,3 +1,5 @@
+import { abortWith, namedError } from "../util/abort.js";
+
 /** The largest `Request-Timeout-Ms` that nodes accept. */
 const HEADER_MS_MAX = 60_000;
 /** The longest delay that `setTimeout` supports. Longer timers fire immediately. */
@@ -53,7 +55,11 @@ export class Deadline {
   }
 
   #scheduleAbort(): void {
-    const abort = () => this.#expiry?.abort(new DOMException("the deadline has passed", "TimeoutError"));
+    const abort = () => {
+      if (this.#expiry) {
+        abortWith(this.#expiry, namedError("TimeoutError", "the deadline has passed"));
+      }
+    };
     clearTimeout(this.#timer);
     if (this.leftMs === 0) {
       abort();

@@ -6,6 +6,7 @@ import { Guard, ifLock, lockLost } from "./guard.js";
 import { TTL_MS, heartbeatOptions } from "./heartbeat.js";
 import { type AbortOptions, withRetries, sleepUnlessAborted } from "./retry.js";
 import { streamStates } from "./state-stream.js";
+import { throwIfAborted } from "../util/abort.js";
 
 const CANDIDATE = "/v1/elections/{election}/candidates/{id}";
 
@@ -29,7 +30,7 @@ export async function campaign(quorate: UserApi, election: string, options: Camp
   const path = { election, id };
   const putCandidate = (call: CallOptions) => quorate.put(CANDIDATE, { ...call, path, body: { ttl_ms: ttlMs, data } });
   const withdraw = (call: CallOptions) => quorate.delete(CANDIDATE, { ...call, path });
-  signal?.throwIfAborted();
+  throwIfAborted(signal);
 
   let pause = new AbortController();
   const wake = () => {
@@ -58,7 +59,7 @@ export async function campaign(quorate: UserApi, election: string, options: Camp
         sentAt = performance.now();
         return putCandidate(heartbeatOptions(ttlMs));
       }, signal);
-      signal?.throwIfAborted();
+      throwIfAborted(signal);
       watched ??= watch().catch(() => undefined);
       if (state?.leader?.id === id) {
         const { token } = state.leader;
@@ -79,7 +80,7 @@ export async function campaign(quorate: UserApi, election: string, options: Camp
         return guard;
       }
       await sleepUnlessAborted(sentAt + ttlMs / 3 - performance.now(), pause.signal);
-      signal?.throwIfAborted();
+      throwIfAborted(signal);
     }
   } catch (error) {
     watching.abort();

@@ -2,6 +2,7 @@ import type { CallOptions } from "../client/calls.js";
 import { QuorateError, hasCode, isUserChange } from "../error.js";
 import { Heartbeat } from "./heartbeat.js";
 import { isRetryable } from "./retry.js";
+import { abortWith } from "../util/abort.js";
 
 /**
  * `Guard.signal` aborts this fraction of the ttl before the lock or leadership expires. The margin is needed because
@@ -121,6 +122,6 @@ export class Guard {
   #end(reason: unknown): void {
     clearTimeout(this.#timer);
     void this.#heartbeat.stop();
-    this.#ended.abort(reason);
+    abortWith(this.#ended, reason);
   }
 }

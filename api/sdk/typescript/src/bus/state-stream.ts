@@ -21,9 +21,9 @@ export async function* streamStates<T>(
       return;
     }
     try {
-      const [text, frames] = [new TextDecoder(), new SseDecoder()];
-      for (let chunk = await read(stream); chunk; chunk = await read(stream)) {
-        const newest = frames.push(text.decode(chunk, { stream: true })).findLast((frame) => frame.event === event);
+      const frames = new SseDecoder();
+      for (let text = await read(stream); text !== undefined; text = await read(stream)) {
+        const newest = frames.push(text).findLast((frame) => frame.event === event);
         if (newest) {
           failures = 0;
           yield JSON.parse(newest.data) as T;
@@ -43,12 +43,12 @@ export async function* streamStates<T>(
   }
 }
 
-/** Reads the next chunk. Returns `undefined` if the stream has ended, has failed or was silent for too long. */
-async function read(stream: Stream): Promise<Uint8Array | undefined> {
+/** Reads the next text. Returns `undefined` if the stream has ended, has failed or was silent for too long. */
+async function read(stream: Stream): Promise<string | undefined> {
   const timer = setTimeout(() => {
     stream.close();
   }, SILENT_MS_MAX);
-  const chunk = await stream.chunks.read().catch(() => undefined);
+  const text = await stream.readText();
   clearTimeout(timer);
-  return chunk?.value;
+  return text;
 }

@@ -1,4 +1,4 @@
-import { encoder } from "../util/utf8.js";
+import { toUtf8 } from "../util/utf8.js";
 import { isCount } from "./record.js";
 
 /** The content of one signal. The messages of each direction are numbered from 0. */
@@ -85,7 +85,7 @@ export class Channel<Message> {
   #flush(): void {
     let bytes = 0;
     const messages = this.#queue.filter((message, index) => {
-      bytes += encoder.encode(JSON.stringify(message)).length + ",".length;
+      bytes += toUtf8(JSON.stringify(message)).length + ",".length;
       return index === 0 || bytes <= PACKET_BYTES_MAX;
     });
     if (messages.length > 0) {

@@ -5,6 +5,7 @@ import { type ErrorCode, QuorateError } from "../error.js";
 import { coalesce } from "../util/coalesce.js";
 import { randomId } from "../util/random.js";
 import { sleep } from "../util/time.js";
+import { throwIfAborted } from "../util/abort.js";
 
 export type Member = ResponseOf<"get", "/v1/rooms/{room}/calls/{seq}">["participants"][number];
 
@@ -101,7 +102,7 @@ export class Membership {
     while (this.#hasJoined && this.seq !== undefined && !signal.aborted) {
       try {
         const members = await this.#load(this.seq, signal);
-        signal.throwIfAborted();
+        throwIfAborted(signal);
         this.#handlers.listed(members);
         return;
       } catch (error) {

@@ -13,6 +13,7 @@ import { Filter } from "./rooms/filter.js";
 import { SavedMessages } from "./saved.js";
 import { reportUnhandled } from "./unhandled.js";
 import { View, type ViewContext } from "./view.js";
+import { throwIfAborted } from "../util/abort.js";
 
 /** The longest pause between retries while the nodes refuse to open the user's event feed. */
 const PAUSE_MAX_MS = 10_000;
@@ -177,7 +178,7 @@ export class Connection {
       try {
         if (!this.#feed) {
           const position = await view.load(signal);
-          signal.throwIfAborted();
+          throwIfAborted(signal);
           this.listeners.reset();
           this.#feed = new Feed(this.#quorate, position, this.presences.watched, { apply, connected });
           this.#rejectStart = undefined;

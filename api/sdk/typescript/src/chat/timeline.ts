@@ -281,7 +281,7 @@ export class Timeline {
     const message = this.#messages[index];
     const changed = message && change(message);
     if (changed !== message && changed) {
-      this.#messages = this.#messages.with(index, changed);
+      this.#messages = this.#messages.map((message, at) => (at === index ? changed : message));
     }
   }
 }

@@ -10,6 +10,7 @@ import { People } from "./people.js";
 import { Rooms, type RoomsContext } from "./rooms.js";
 import { Attention } from "./rooms/attention.js";
 import { SECTIONS_KEY, Sections } from "./rooms/sections.js";
+import { throwIfAborted } from "../util/abort.js";
 
 export type ViewContext = Omit<RoomsContext, "quorate" | "me" | "senderErased" | "threadRead">;
 
@@ -52,7 +53,7 @@ export class View {
     const { changes, roomsMax, saved } = this.#context;
     const me = await this.api.get("/v1/me", { signal });
     const { position, rooms, invitations } = await readOverview(this.api, roomsMax, { signal });
-    signal.throwIfAborted();
+    throwIfAborted(signal);
     this.me = me;
     this.api.owner.id = me.id;
     saved.hideOtherUsers(me.id);

@@ -2,6 +2,7 @@ import { QuorateError } from "../error.js";
 import { pathOf } from "./path.js";
 import type { Quorate } from "./quorate.js";
 import { userChanged } from "./session.js";
+import { throwIfAborted } from "../util/abort.js";
 
 export interface ExportOptions {
   signal?: AbortSignal;
@@ -16,6 +17,9 @@ export async function exportUser(
   user: string,
   { signal = new AbortController().signal }: ExportOptions,
 ): Promise<ReadableStream<Uint8Array>> {
+  if (!quorate.canStream) {
+    throw new TypeError("an export is a stream, and this runtime's fetch has no streams");
+  }
   const path = pathOf("/v1/users/{user}/export", { user });
   const { owner } = quorate.sessions;
   const stream = await quorate.openStream(path, signal, { canResume: false });
@@ -36,13 +40,13 @@ export async function exportUser(
       check();
     },
     async pull(zip) {
-      const { value } = await stream.chunks.read().catch((error: unknown) => {
+      const chunk = await stream.chunks?.read().catch((error: unknown) => {
         close();
-        signal.throwIfAborted();
+        throwIfAborted(signal);
         throw new QuorateError({ detail: `the export is incomplete: ${String(error)}` });
       });
-      if (value) {
-        zip.enqueue(value);
+      if (chunk?.value) {
+        zip.enqueue(chunk.value);
       } else {
         close();
         zip.close();

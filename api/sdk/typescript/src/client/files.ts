@@ -77,7 +77,8 @@ export class Files {
   async upload(content: Blob, options: UploadOptions = {}): Promise<FileInfo> {
     const { name = (content as Partial<File>).name, signal } = options;
     // Read one byte first. Otherwise the error for a folder or a deleted file would look like a lost connection.
-    await content.slice(0, 1).arrayBuffer();
+    // The blobs of React Native cannot read themselves.
+    await (content.slice(0, 1) as Partial<Blob>).arrayBuffer?.();
     const response = await this.#quorate.transfer(
       "post",
       "/v1/files",
@@ -85,7 +86,7 @@ export class Files {
       uploadTransfer(content, progressOf(options)),
       SILENCE_MS + Math.round(content.size / REPLICATED_BYTES_PER_MS),
     );
-    return JSON.parse(await response.text()) as FileInfo;
+    return JSON.parse(await new Response(response).text()) as FileInfo;
   }
 
   /** Downloads the whole file into memory. To stream it, `fetch` its link. */

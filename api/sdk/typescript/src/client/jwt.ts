@@ -1,6 +1,7 @@
 import { QuorateError } from "../error.js";
 import { sleep } from "../util/time.js";
 import type { QuorateOptions } from "./quorate.js";
+import { throwIfAborted } from "../util/abort.js";
 
 const JWT = /^[\w=-]+\.[\w=-]+\.[\w=-]+$/;
 
@@ -14,7 +15,7 @@ export async function askForJwt(
   { wrapsErrors = false } = {},
 ): Promise<string> {
   const sessionFault = "jwt_unavailable";
-  signal.throwIfAborted();
+  throwIfAborted(signal);
   const answered = new AbortController();
   const timeOut = sleep(getJwtMs, signal, answered.signal).then(() => {
     throw new QuorateError({ detail: `getJwt gave no answer within ${getJwtMs / 1000} s`, sessionFault });

@@ -1,5 +1,7 @@
 import type { Node } from "./nodes.js";
 import { sleep } from "../util/time.js";
+import { uncached } from "../util/fetch.js";
+import { withTimeLimit } from "../util/abort.js";
 
 /** How long a leader may be silent before the cluster replaces it, with default settings. */
 const SILENCE_MS = 400;
@@ -12,7 +14,7 @@ const IDENTIFY_MS_MAX = 2000;
 
 /** Asks the URL for its node's id. No call waits for this, so a node that cannot be reached delays nothing. */
 export async function identify(node: Node): Promise<void> {
-  node.id = (await probe(node, AbortSignal.timeout(IDENTIFY_MS_MAX))).get("x-quorate-node") ?? undefined;
+  node.id = (await withTimeLimit(IDENTIFY_MS_MAX, (signal) => probe(node, signal))).get("x-quorate-node") ?? undefined;
 }
 
 /**
@@ -47,7 +49,7 @@ export async function watchLeader(
 }
 
 async function probe({ url }: Node, signal: AbortSignal): Promise<Headers> {
-  const response = await fetch(`${url}/livez`, { cache: "no-store", credentials: "omit", signal });
+  const response = await fetch(`${url}/livez`, { ...uncached(), credentials: "omit", signal });
   await response.text();
   return response.headers;
 }

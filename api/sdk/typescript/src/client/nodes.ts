@@ -1,3 +1,5 @@
+import { normalUrl, originOf } from "./cluster/urls.js";
+
 /** The back-off after a node's first failure. A cluster replaces its leader within a few hundred milliseconds. */
 const PAUSE_MIN_MS = 10;
 const PAUSE_GROWTH = 1.5;
@@ -22,7 +24,7 @@ export interface Node {
 
 /** Chooses the node for the next request. The time and random numbers are passed in as arguments. */
 export class Nodes {
-  readonly #nodes: readonly Node[];
+  #nodes: readonly Node[];
   readonly #pageOrigin: string | undefined;
   #preferred: Node;
   #respondedLast: Node;
@@ -32,7 +34,7 @@ export class Nodes {
   /** Puts the nodes in a random order, so that clients spread evenly, at first and when their node dies. */
   constructor(urls: readonly string[], random: number, pageOrigin?: string) {
     const ordered = shuffled([...new Set(urls.map(parse))], random);
-    const nodes = ordered.map((url) => ({ url, failures: 0, notBefore: 0, isBalancer: false }));
+    const nodes = ordered.map(newNode);
     const [preferred] = nodes;
     if (!preferred) {
       throw new TypeError("nodes: name the URL of at least one node");
@@ -79,6 +81,22 @@ export class Nodes {
     return { node, waitMs: Math.max(0, node.notBefore - now) };
   }
 
+  add(url: string): void {
+    this.#nodes = [...this.#nodes, newNode(url)];
+  }
+
+  /** Returns false for the last node, which stays. */
+  remove(url: string): boolean {
+    const others = this.#nodes.filter((node) => node.url !== url);
+    // A random one takes over, so that the clients of the former node spread evenly.
+    const next = others[Math.floor(Math.random() * others.length)];
+    if (next) {
+      this.#nodes = others;
+      this.#preferred = others.includes(this.#preferred) ? this.#preferred : next;
+    }
+    return next !== undefined;
+  }
+
   except(node: Node): Node[] {
     return this.#nodes.filter((other) => other !== node);
   }
@@ -106,7 +124,7 @@ export class Nodes {
     node.notBefore = 0;
     this.#respondedLast = node;
     // Reads and feeds do not follow the writes, so that they stay spread over the nodes.
-    if (!wasChosenAsLeader) {
+    if (!wasChosenAsLeader && this.#nodes.includes(node)) {
       this.#preferred = node;
     }
   }
@@ -134,7 +152,7 @@ export class Nodes {
    */
   #wantsLeader(): boolean {
     const { url, isBalancer } = this.#preferred;
-    const isPageOrigin = this.#pageOrigin !== undefined && new URL(url).origin === this.#pageOrigin;
+    const isPageOrigin = this.#pageOrigin !== undefined && originOf(url) === this.#pageOrigin;
     return Boolean(this.#namedLeaderId) && !isBalancer && !isPageOrigin;
   }
 }
@@ -154,10 +172,14 @@ function shuffled<T>(items: T[], random: number): T[] {
   return drawn;
 }
 
+function newNode(url: string): Node {
+  return { url, failures: 0, notBefore: 0, isBalancer: false };
+}
+
 function parse(text: string): string {
-  const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url?.protocol !== "http:" && url?.protocol !== "https:") {
+  const url = normalUrl(text);
+  if (url === undefined) {
     throw new TypeError(`nodes: ${JSON.stringify(text)} is not the URL of a node, such as https://chat.example.org`);
   }
-  return url.origin + url.pathname.replace(/\/+$/, "");
+  return url;
 }

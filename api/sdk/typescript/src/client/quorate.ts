@@ -24,10 +24,16 @@ import { type Request, type Stream, type Timeouts, type Tracked, Transport } fro
 import type { Credentials, Message, NewUser, Session } from "../types.js";
 import { userApi } from "./user-api.js";
 import { type StreamOptions, type Tokens, streamMessage } from "./writer.js";
+import { Following } from "./cluster/following.js";
 
 export interface QuorateOptions {
   /** The URLs of the nodes, or of a proxy in front of them. Default: the page's origin. */
   nodes?: readonly string[];
+  /**
+   * Whether the client learns of nodes that join and leave. It does so only if one of `nodes` is a node's own URL. A
+   * function chooses the URLs that it may try, such as those that your Content-Security-Policy allows. Default true.
+   */
+  followCluster?: boolean | ((url: string) => boolean);
   /**
    * Where to store the session, so that the user stays signed in after a reload. Default: memory. Ignored with
    * `getJwt`.
@@ -60,6 +66,7 @@ const TEST_MAIL_MS = 140_000;
 const WITHOUT_KEY: readonly string[] = [
   "/v1/files/{file}/link",
   "/v1/me/confirmation",
+  "/v1/me/hand-over",
   "/v1/me/password",
   "/v1/presence",
   "/v1/push/apps/{app}/test",
@@ -112,6 +119,7 @@ const AT_READ_NODE: readonly string[] = [
   "POST /v1/invite-links/recipients",
   "POST /v1/mail/test",
   "POST /v1/me/confirmation/begin",
+  "POST /v1/me/hand-over",
   "POST /v1/me/passkeys/begin",
   "POST /v1/me/totp/begin",
   "PUT /v1/presence",
@@ -136,6 +144,8 @@ export class Quorate extends Store {
   readonly security: Security = new Security(this);
   /** @internal */
   readonly sessions: Sessions;
+  /** @internal */
+  readonly following: Following | undefined;
   readonly #timeouts: Timeouts;
   readonly #ifUnencrypted: boolean;
   readonly #nodes: Nodes;
@@ -151,7 +161,10 @@ export class Quorate extends Store {
     this.#ifUnencrypted = options.ifUnencrypted ?? false;
     this.#timeouts = { deadlineMs: options.deadlineMs ?? 30_000, attemptMs: options.attemptMs ?? 5000 };
     this.#nodes = new Nodes(nodes, random(), page.location?.origin);
-    this.#transport = new Transport(this.#nodes, random);
+    const { followCluster = true } = options;
+    const accepts = followCluster === true ? () => true : followCluster;
+    this.following = accepts ? new Following(this.#nodes, accepts) : undefined;
+    this.#transport = new Transport(this.#nodes, random, this.following);
     const requests = new SessionRequests((...request) => this.#json(...request));
     this.sessions = new Sessions(options, requests, () => {
       this.notify();
@@ -275,6 +288,11 @@ export class Quorate extends Store {
   /** @internal Registers a connection to `readNode`, which is closed if that node leads and is replaced. */
   trackStream(close: () => void): Tracked {
     return this.#transport.track(close);
+  }
+
+  /** @internal */
+  get canStream(): boolean {
+    return this.#transport.canStream;
   }
 
   /** @internal */

@@ -19,6 +19,7 @@ import { backoffMs } from "./nodes.js";
 import type { QuorateOptions } from "./quorate.js";
 import type { Grant, SessionRequests } from "./session-requests.js";
 import { StoredSession } from "./stored-session.js";
+import { abortWith, throwIfAborted } from "../util/abort.js";
 
 /** The fraction of a session's remaining lifetime after which the client extends it with a new JWT. */
 const EXTEND_AFTER = 0.8;
@@ -297,8 +298,8 @@ export class Sessions extends Store {
   async #awaitRenewal({ deadlineMs, signal }: CallTerms, until: AbortSignal): Promise<void> {
     const deadline = performance.now() + deadlineMs;
     for (let state = this.#state; state.name === "renewing"; state = this.#state) {
-      signal?.throwIfAborted();
-      until.throwIfAborted();
+      throwIfAborted(signal);
+      throwIfAborted(until);
       const now = performance.now();
       if (now >= deadline) {
         const detail = `no session within ${deadlineMs / 1000} s: ${state.error?.detail ?? "the renewal is running"}`;
@@ -359,7 +360,7 @@ export class Sessions extends Store {
       const extended = await askForJwt(this.#options, signal)
         .then((jwt) => this.#requests.extend(session, jwt, signal))
         .catch(() => undefined);
-      signal.throwIfAborted();
+      throwIfAborted(signal);
       if (extended) {
         this.#set({ name: "active", session: extended });
         return;
@@ -426,6 +427,6 @@ export function userChanged(): QuorateError {
 
 export function abortAll(calls: Set<AbortController>, reason: QuorateError): void {
   for (const call of [...calls]) {
-    call.abort(reason);
+    abortWith(call, reason);
   }
 }

@@ -1,4 +1,4 @@
-import { decoder, encoder } from "../util/utf8.js";
+import { boundaryAt, fromUtf8, toUtf8 } from "../util/utf8.js";
 
 /** The API's limit on the text of a message. */
 const TEXT_BYTES_MAX = 64 * 1024;
@@ -16,17 +16,16 @@ export class TextBuffer {
     const joined = this.#highSurrogate + token;
     const text = joined.replace(/[\ud800-\udbff]$/, "");
     this.#highSurrogate = joined.slice(text.length);
-    const { read, written } = encoder.encodeInto(text, this.#bytes.subarray(this.length));
+    const bytes = toUtf8(text);
+    const written = boundaryAt(bytes, TEXT_BYTES_MAX - this.length);
+    this.#bytes.set(bytes.subarray(0, written), this.length);
     this.length += written;
-    this.isFull = read < text.length || this.length === TEXT_BYTES_MAX;
+    this.isFull = written < bytes.length || this.length === TEXT_BYTES_MAX;
   }
 
   /** Returns the text from the last character boundary at or before this byte, and the offset of that boundary. */
   from(byte: number): { offset: number; text: string } {
-    let offset = Math.min(byte, this.length);
-    while (((this.#bytes[offset] ?? 0) & 0xc0) === 0x80) {
-      offset -= 1;
-    }
-    return { offset, text: decoder.decode(this.#bytes.subarray(offset, this.length)) };
+    const offset = boundaryAt(this.#bytes, Math.min(byte, this.length));
+    return { offset, text: fromUtf8(this.#bytes.subarray(offset, this.length)) };
   }
 }

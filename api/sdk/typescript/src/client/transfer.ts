@@ -1,13 +1,10 @@
 // File uploads and downloads. They report progress, so that only a stalled transfer times out.
 
+import { hasStreamingFetch } from "../util/fetch.js";
+import { type Attempt, openRequest, sendRequest } from "./xhr/request.js";
+
 /** Sends one attempt, in place of `fetch`. */
 export type Transfer = (url: string, attempt: Attempt, moved: () => void) => Promise<Response>;
-
-interface Attempt extends RequestInit {
-  method: string;
-  headers: Record<string, string>;
-  signal: AbortSignal;
-}
 
 /** Reports progress. `bytes` restarts at 0 on a retry. `total` is 0 if a proxy has removed `Content-Length`. */
 export type Progress = (bytes: number, total: number) => void;
@@ -28,6 +25,15 @@ export function uploadTransfer(content: Blob, progress: Progress): Transfer {
 
 export function downloadTransfer(progress: Progress): Transfer {
   return async (url, attempt, moved) => {
+    if (!hasStreamingFetch() && "XMLHttpRequest" in globalThis) {
+      const request = openRequest(url, attempt);
+      request.responseType = "blob";
+      request.onprogress = ({ loaded, total }) => {
+        moved();
+        progress(loaded, Math.max(total, 0));
+      };
+      return sendRequest(request, null);
+    }
     const response = await fetch(url, attempt);
     if (!response.ok || !response.body) {
       return response;
@@ -49,35 +55,12 @@ export function downloadTransfer(progress: Progress): Transfer {
 /**
  * Uses `XMLHttpRequest`, because a browser's `fetch` reports no upload progress and streams requests only over HTTP/2.
  */
-async function sendInBrowser(
-  url: string,
-  attempt: Attempt,
-  content: Blob,
-  sent: (bytes: number) => void,
-): Promise<Response> {
-  const request = new XMLHttpRequest();
-  request.open(attempt.method, url);
-  for (const [name, value] of Object.entries(attempt.headers)) {
-    request.setRequestHeader(name, value);
-  }
+function sendInBrowser(url: string, attempt: Attempt, content: Blob, sent: (bytes: number) => void): Promise<Response> {
+  const request = openRequest(url, attempt);
   request.upload.onprogress = ({ loaded }) => {
     sent(loaded);
   };
-  attempt.signal.addEventListener("abort", () => {
-    request.abort();
-  });
-  await new Promise((ended) => {
-    request.onloadend = ended;
-    request.send(content);
-  });
-  if (request.status === 0) {
-    throw new TypeError("the connection was lost");
-  }
-  const headers = new Headers();
-  for (const [, name = "", value = ""] of request.getAllResponseHeaders().matchAll(/^([^:\s]+): (.*)$/gm)) {
-    headers.append(name, value);
-  }
-  return new Response(request.responseText, { status: request.status, statusText: request.statusText, headers });
+  return sendRequest(request, content);
 }
 
 function sendAsStream(url: string, attempt: Attempt, content: Blob, sent: (bytes: number) => void): Promise<Response> {

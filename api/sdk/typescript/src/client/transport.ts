@@ -6,6 +6,12 @@ import { sendOverSocket } from "./stall/socket.js";
 import { StallWatch } from "./stall/watch.js";
 import { sleep } from "../util/time.js";
 import type { Transfer } from "./transfer.js";
+import type { Following } from "./cluster/following.js";
+import { originOf } from "./cluster/urls.js";
+import { type ReadText, openEvents } from "./xhr/events.js";
+import type { Attempt } from "./xhr/request.js";
+import { hasStreamingFetch, uncached } from "../util/fetch.js";
+import { abortReason, throwIfAborted } from "../util/abort.js";
 
 /** The node's time-out is this much shorter than the client's, so that the node's own time-out error arrives first. */
 const GRACE_MS = 500;
@@ -42,6 +48,8 @@ export interface Request {
   readonly sendsTo?: string | undefined;
   /** Set for a file upload or download. */
   readonly transfer?: Transfer;
+  /** Sends each attempt, in place of `fetch`. */
+  readonly send?: ((url: string, attempt: Attempt) => Promise<Response>) | undefined;
   /** When this aborts, no further attempt starts, and the call fails with its reason. A running attempt goes on. */
   readonly until?: AbortSignal | undefined;
   /** Called before each attempt. If it returns an error, the call fails with that. */
@@ -60,7 +68,10 @@ export interface Timeouts {
 }
 
 export interface Stream {
-  readonly chunks: ReadableStreamDefaultReader<Uint8Array>;
+  /** It is `undefined` where `fetch` has no streams. */
+  readonly chunks: ReadableStreamDefaultReader<Uint8Array> | undefined;
+  /** Reads the stream as text, in place of `chunks`. */
+  readonly readText: ReadText;
   close(): void;
   /** Reports that the stream broke, so that the next one opens on another node if there is one. */
   lost(): void;
@@ -82,7 +93,10 @@ interface Retry {
 
 /** Sends a request to one node after another until it succeeds, is refused, or reaches its deadline. */
 export class Transport {
-  readonly stalls: StallWatch | undefined;
+  /** Whether responses can be read while they arrive. */
+  canStream = hasStreamingFetch();
+  readonly #stalls: StallWatch | undefined;
+  readonly #following: Following | undefined;
   readonly #nodes: Nodes;
   readonly #random: () => number;
   /** The function that closes each open stream that can resume at another node, and the stream's node. */
@@ -90,18 +104,26 @@ export class Transport {
   /** The sockets that carry a copy of a send. */
   readonly #copies = new Set<WebSocket>();
 
-  constructor(nodes: Nodes, random: () => number) {
+  constructor(nodes: Nodes, random: () => number, following?: Following) {
     this.#nodes = nodes;
     this.#random = random;
-    this.stalls = StallWatch.forNodes(nodes.urls);
+    this.#following = following;
+    this.#stalls = StallWatch.forNodes(nodes.urls);
+  }
+
+  /** A client that has learnt other nodes turns to those instead. */
+  get stalls(): StallWatch | undefined {
+    return this.#stalls?.isFor(this.#nodes.urls) ? this.#stalls : undefined;
   }
 
   /** Sends the request, and returns the response's headers and its whole body as text. */
   async call(request: Request, timeouts: Timeouts, signal?: AbortSignal): Promise<{ headers: Headers; text: string }> {
-    return this.#perform(request, timeouts, signal, async (response) => ({
-      headers: response.headers,
-      text: await response.text(),
-    }));
+    return this.#perform(request, timeouts, signal, async (response) => {
+      const text = await response.text();
+      // An app may have replaced `fetch` with one that has no streams.
+      this.canStream &&= text === "" || Boolean(response.body);
+      return { headers: response.headers, text };
+    });
   }
 
   /** Like `call`, but returns the body as a `Blob`. */
@@ -114,8 +136,17 @@ export class Transport {
    * when its node is a leader that was replaced. Any other stream stays, because the node may still complete it.
    */
   async open(request: Request, timeouts: Timeouts, signal: AbortSignal, canResume: boolean): Promise<Stream> {
-    return this.#perform(request, timeouts, signal, (response, abort, node) => {
-      if (!response.body) {
+    let readEvents: ReadText | undefined;
+    const byRequest = async (url: string, attempt: Attempt) => {
+      const { response, read } = await openEvents(url, attempt);
+      readEvents = read;
+      return response;
+    };
+    const send = this.canStream || typeof XMLHttpRequest !== "function" ? undefined : byRequest;
+    return this.#perform({ ...request, send }, timeouts, signal, (response, abort, node) => {
+      const chunks = readEvents ? undefined : response.body?.getReader();
+      const readText = chunks ? textOf(chunks) : readEvents;
+      if (!readText) {
         throw new TypeError("this runtime cannot read the body of an answer as a stream");
       }
       signal.addEventListener("abort", abort, { once: true });
@@ -130,7 +161,7 @@ export class Transport {
       const lost = () => {
         this.#nodes.failed(node, performance.now(), 0, this.#random());
       };
-      return { chunks: response.body.getReader(), close, lost };
+      return { chunks, readText, close, lost };
     });
   }
 
@@ -169,8 +200,8 @@ export class Transport {
     let pauseMs = 0;
     let last: Retry["problem"] = { detail: "" };
     for (;;) {
-      signal?.throwIfAborted();
-      const obstacle: unknown = request.until?.reason ?? request.check?.();
+      throwIfAborted(signal);
+      const obstacle: unknown = abortReason(request.until) ?? request.check?.();
       if (obstacle) {
         throw withOutcome(obstacle, uncertain ? "unknown" : "not_applied");
       }
@@ -279,15 +310,23 @@ export class Transport {
         method: request.method,
         headers: { ...request.headers, "request-timeout-ms": String(nodeMs) },
         body: request.body ?? null,
-        cache: "no-store",
+        ...uncached(),
         credentials: this.stalls?.credentials ?? "omit",
         signal: abort.signal,
       } as const;
       const response = await (request.transfer
         ? request.transfer(url, attempt, restartTimer)
-        : this.#orOverSocket(fetch(url, attempt), node, request, pollMs > 0, answered.signal, copied));
+        : this.#orOverSocket(
+            (request.send ?? fetch)(url, attempt),
+            node,
+            request,
+            pollMs > 0,
+            answered.signal,
+            copied,
+          ));
       answered.abort();
       this.#nodes.recordRoles(node, response.headers);
+      this.#following?.recordTag(response.headers.get("x-quorate-node-list"));
       // A development server or a captive portal answers every request with its own page.
       const isPage = !request.transfer && response.headers.get("content-type")?.startsWith("text/html") === true;
       if (response.ok && !isPage) {
@@ -302,7 +341,7 @@ export class Transport {
       const retryAfterMs = NODE_SPECIFIC_CODES.includes(problem.code) ? 0 : retryAfter(response.headers);
       return { retry: { problem, retryAfterMs, uncertain: isWrite && problem.outcome !== "not_applied" } };
     } catch (error) {
-      signal?.throwIfAborted();
+      throwIfAborted(signal);
       const timedOut = abort.signal.aborted;
       const problem = { detail: timedOut ? silence : describe(error) + corsHint(node) };
       return { retry: { problem, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error), timedOut } };
@@ -355,6 +394,14 @@ export class Transport {
       );
     });
   }
+}
+
+function textOf(chunks: ReadableStreamDefaultReader<Uint8Array>): ReadText {
+  let decoder: TextDecoder | undefined;
+  return async () => {
+    const chunk = await chunks.read().catch(() => undefined);
+    return chunk?.value && (decoder ??= new TextDecoder()).decode(chunk.value, { stream: true });
+  };
 }
 
 /** Only a request that is safe and cheap to repeat may be given up early. */
@@ -418,7 +465,7 @@ function wasNeverConnected(error: unknown): boolean {
 function corsHint(node: Node): string {
   const page: Partial<Pick<Window, "location">> = globalThis;
   const origin = page.location?.origin;
-  const isOtherOrigin = origin !== undefined && origin !== new URL(node.url).origin;
+  const isOtherOrigin = origin !== undefined && origin !== originOf(node.url);
   return isOtherOrigin ? ` (the node is down, or runs without --cors-origin ${origin})` : "";
 }
 

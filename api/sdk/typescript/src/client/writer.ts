@@ -6,6 +6,7 @@ import { sleep } from "../util/time.js";
 import { type FileInfo, fileIds } from "./files.js";
 import type { UserApi } from "./user-api.js";
 import { TextBuffer } from "./text-buffer.js";
+import { throwIfAborted } from "../util/abort.js";
 
 /** The shortest time between two appends. Nodes pass text on less often than this. */
 const APPEND_INTERVAL_MS = 100;
@@ -41,7 +42,7 @@ export async function streamMessage(
       ? tokens[Symbol.asyncIterator]()
       : tokens[Symbol.iterator]();
   try {
-    signal?.throwIfAborted();
+    throwIfAborted(signal);
     const text = new TextBuffer();
     text.add(beginning);
     // The signal does not cancel this request, because nobody would finish a message that it had stored.

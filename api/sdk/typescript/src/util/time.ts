@@ -1,3 +1,5 @@
+import { throwIfAborted } from "./abort.js";
+
 /** The longest delay that `setTimeout` supports. Longer timers fire immediately. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
@@ -14,7 +16,7 @@ export function sleepInBackground(ms: number, ...signals: Signals): Promise<void
 }
 
 async function wait(ms: number, signals: Signals, isInBackground: boolean): Promise<void> {
-  signals.forEach((signal) => signal?.throwIfAborted());
+  signals.forEach(throwIfAborted);
   await new Promise<void>((resolve) => {
     const done = () => {
       clearTimeout(timer);
@@ -27,7 +29,7 @@ async function wait(ms: number, signals: Signals, isInBackground: boolean): Prom
     }
     signals.forEach((signal) => signal?.addEventListener("abort", done));
   });
-  signals.forEach((signal) => signal?.throwIfAborted());
+  signals.forEach(throwIfAborted);
 }
 
 /** Calls the listener when the browser comes back online, until the returned function is called. */

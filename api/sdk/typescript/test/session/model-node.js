@@ -26,6 +26,7 @@ export class ModelNode {
       status,
       ok: status === 200,
       headers: new Map(),
+      body: {},
       text: async () => JSON.stringify(json),
     });
     const route = `${method} ${pathname.replace(/rooms\/\w+/, "rooms/{room}")}`;

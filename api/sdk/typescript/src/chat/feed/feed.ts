@@ -5,6 +5,7 @@ import type { Quorate } from "../../client/quorate.js";
 import { sleep, onFreezeChange, onOnline } from "../../util/time.js";
 import { followOverSocket } from "./socket.js";
 import { type FeedRequest, type FeedStream, openFeedStream } from "./stream.js";
+import { abortReason } from "../../util/abort.js";
 
 /** Nodes send a frame at least every 15 s, so a connection that is silent for this long is dead. */
 const SILENT_MS_MAX = 20_000;
@@ -120,7 +121,7 @@ export class Feed {
     try {
       return await this.#readConnection(connection.signal);
     } catch (error) {
-      if (this.#replacement && error === connection.signal.reason) {
+      if (this.#replacement && error === abortReason(connection.signal)) {
         return false;
       }
       throw error;

@@ -6,6 +6,7 @@ import { QuorateError } from "../../error.js";
 import type { FeedEvent } from "../../events.js";
 import type { Problem } from "../../types.js";
 import type { FeedRequest, FeedStream } from "./stream.js";
+import { throwIfAborted } from "../../util/abort.js";
 
 /** A browser opens its WebSockets to a host one after another, and pauses for up to 5 s after failed ones. */
 const OPEN_MS_MAX = 10_000;
@@ -29,7 +30,7 @@ export async function followOverSocket(
   request: FeedRequest,
   signal: AbortSignal,
 ): Promise<FeedStream | undefined> {
-  signal.throwIfAborted();
+  throwIfAborted(signal);
   const socket = openSocket(quorate.readNode, quorate.sessions.token ?? "");
   if (!socket) {
     return undefined;

@@ -1,10 +1,11 @@
 // Opens one connection of the feed. Over HTTP/1.1, all tabs of a browser share six connections to a node, and an event
 // stream occupies one of them. A WebSocket does not, but some proxies and content security policies block it. So the
-// first tabs use event streams, and further tabs use WebSockets where they can.
+// first tabs use event streams, and further tabs use WebSockets where they can. So does a client whose `fetch` has no
+// streams.
 
 import { pathOf } from "../../client/path.js";
 import type { Quorate } from "../../client/quorate.js";
-import { SseDecoder } from "../../client/sse.js";
+import { type Frame, SseDecoder } from "../../client/sse.js";
 import { hasCode } from "../../error.js";
 import type { FeedEvent } from "../../events.js";
 import { openFeedSocket } from "./socket.js";
@@ -30,7 +31,7 @@ export interface FeedStream {
 }
 
 export async function openFeedStream(quorate: Quorate, request: FeedRequest, signal: AbortSignal): Promise<FeedStream> {
-  const release = await takeSlot();
+  const release = quorate.canStream ? await takeSlot() : undefined;
   try {
     // A WebSocket whose node dies while it opens looks like a blocked one. So try twice, or all tabs that were
     // connecting would take event streams, and leave no connection for requests.
@@ -87,17 +88,14 @@ async function openEventStream(
     // Nodes of an earlier release refuse `with`. The next connection asks again, because it may reach a newer node.
     return open();
   });
-  const [text, frames] = [new TextDecoder(), new SseDecoder()];
+  const frames = new SseDecoder();
   return {
     isConfirmed: false,
     async read() {
-      const chunk = await stream.chunks.read().catch(() => undefined);
-      return (
-        chunk?.value
-        && frames
-          .push(text.decode(chunk.value, { stream: true }))
-          .map(({ event, id, data }) => ({ event, position: id, data: JSON.parse(data) as unknown }) as FeedEvent)
-      );
+      const text = await stream.readText();
+      const toEvent = ({ event, id, data }: Frame) =>
+        ({ event, position: id, data: JSON.parse(data) as unknown }) as FeedEvent;
+      return text === undefined ? undefined : frames.push(text).map(toEvent);
     },
     close() {
       stream.close();

@@ -38,6 +38,10 @@ export class StallWatch {
     return isNeeded && url?.startsWith("https:") ? new StallWatch(url) : undefined;
   }
 
+  isFor(urls: readonly string[]): boolean {
+    return urls.every((url) => url === this.#url);
+  }
+
   /** The wall-clock time of the first unanswered probe, or `undefined` if there is no stall. */
   get since(): number | undefined {
     return this.#since;
