@@ -13,7 +13,7 @@ import { t } from "../texts.js";
 import { type Refusals, useRequest } from "./request.js";
 import { mailTexts } from "./texts.js";
 
-const anonymous = new Quorate({ nodes, random: () => 0 });
+const anonymous = new Quorate({ nodes, followCluster: false, random: () => 0 });
 
 function leave(): void {
   replace({ page: "home" });

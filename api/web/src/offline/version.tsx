@@ -8,6 +8,8 @@ const CHECK_INTERVAL_MS = 600_000;
 const CHECK_MS_MAX = 10_000;
 
 const isOutdated = new Observable(false);
+/** It is set while the page should reload or move because nodes have changed, and cannot do so by itself. */
+export const nodesChange = new Observable<(() => void) | undefined>(undefined);
 
 /** Returns the hashed names of a page's script and style. */
 function versionOf(page: Document): string {
@@ -58,12 +60,21 @@ function ReloadButton(): VNode {
   );
 }
 
-/** The page never reloads itself, because that would end a call or an upload. */
+/** The page does not reload itself for a new version, because the old one keeps working. */
 export function NewVersion(): VNode {
   useStore(isOutdated);
+  useStore(nodesChange);
   return (
     <p class="new-version" role="status">
-      {isOutdated.value && (
+      {nodesChange.value && (
+        <>
+          {offlineTexts().nodesChanged}{" "}
+          <button type="button" onClick={nodesChange.value}>
+            {offlineTexts().reconnect}
+          </button>
+        </>
+      )}
+      {isOutdated.value && !nodesChange.value && (
         <>
           {offlineTexts().newVersion} <ReloadButton />
         </>

@@ -63,7 +63,7 @@ export class FirstAdmin {
 
   async #create({ user, displayName, email, password }: Fields): Promise<void> {
     // A separate client does the rename, so that the chat and its stored session start with the final name.
-    const client = new Quorate({ nodes, random: () => 0 });
+    const client = new Quorate({ nodes, followCluster: false, random: () => 0 });
     if (this.tokenState !== "used") {
       await this.#setPassword(client, password);
     }

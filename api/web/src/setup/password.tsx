@@ -34,7 +34,7 @@ export function PasswordView({ link }: { link: string }): VNode {
     let isSaved = false;
     try {
       const request = { path: { user }, body: { token, password }, withoutKey: true };
-      await new Quorate({ nodes, random: () => 0 }).put("/v1/users/{user}/password", request);
+      await new Quorate({ nodes, followCluster: false, random: () => 0 }).put("/v1/users/{user}/password", request);
       isSaved = true;
     } catch (error) {
       mayBeUsed.current ||= error instanceof QuorateError && error.outcome === "unknown";

@@ -33,6 +33,12 @@ export async function install(t) {
     await nodes.get(id).ready();
   }
 
+  const first = () => Math.min(...nodes.keys());
+  async function kill(id) {
+    await nodes.get(id)?.kill();
+    nodes.delete(id);
+  }
+
   t.after(async () => {
     await Promise.all([...nodes.values()].map((node) => node.kill()));
     await rm(directory, { recursive: true, force: true });
@@ -48,8 +54,18 @@ export async function install(t) {
   return {
     directory,
     adminLink: printed.match(/https:\S+#setup=\S+/)[0],
-    /** Runs a command in the terminal of the first machine. */
-    run: (...args) => run(1, ...args),
+    urlOf: (id) => `https://127.0.0.1:${ports.get(id)}`,
+    /** Runs a command in the terminal of the first machine that has a node. */
+    run: (...args) => run(first(), ...args),
+    kill,
+
+    /** Replaces a running or dead node by the one with the next free id, and returns when it has left. */
+    async replace(old, id) {
+      const printed = await run(first(), "node", "token", "create", `--replace=${old}`);
+      await setUp(id, "join", printed.match(/qj1_\S+/)[0]);
+      await eventually(async () => (await status(id)).nodes.every((node) => node.id !== old), `node ${old} has left`);
+      await kill(old);
+    },
 
     /** Kills the leader with SIGKILL, and starts it again after `work`. */
     async withoutLeader(work) {
