@@ -7,8 +7,8 @@ use clap::Subcommand;
 use crate::accounts::{access, factors, invite_links, keys, login, mail, notify, policy, sessions, user};
 use crate::bus::{changes, consumer, elect, hook, lock, record, service, txn};
 use crate::chat::{
-    check, edit, export, file, forward, history, inbox, later, mentions, moderation, pins, previews, reactions,
-    receipts, redact, remind, revisions, room, search, send, tail, team, threads,
+    buttons, check, edit, export, file, forward, history, inbox, later, mentions, moderation, pins, previews,
+    reactions, receipts, redact, remind, revisions, room, search, send, tail, team, threads,
 };
 use crate::cluster::{doctor, enforcement, matrix, settings, status};
 use crate::global::{DEFAULT_TIMEOUT, Global, UNATTENDED_TIMEOUT, block_on};
@@ -59,6 +59,9 @@ pub enum ClientCommand {
     React(reactions::React),
     /// Show who has reacted to a message
     Reactions(reactions::Reactions),
+    /// Press a button of a message
+    #[doc(hidden)]
+    Press(buttons::Press),
     /// Pin a message
     Pin(pins::Pin),
     /// Unpin a message
@@ -97,6 +100,9 @@ pub enum ClientCommand {
     /// Create, list and revoke keys, which are tokens for programs
     #[command(subcommand)]
     Key(keys::Key),
+    /// List and disconnect the assistants that you have connected
+    #[command(subcommand)]
+    Assistant(crate::accounts::assistants::Assistants),
     /// List and end what acts in your name, or what leads into your room
     #[command(subcommand)]
     #[doc(hidden)]
@@ -205,6 +211,7 @@ impl ClientCommand {
             Self::Factor(factor) => block_on(factor.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Invite(invite) => block_on(invite.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Key(key) => block_on(key.run(global.client(DEFAULT_TIMEOUT)?, output)),
+            Self::Assistant(assistants) => block_on(assistants.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Access(access) => block_on(access.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Notify(notify) => block_on(notify.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Logout => {
@@ -243,6 +250,7 @@ impl ClientCommand {
             Self::Thread(thread) => block_on(thread.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Follow(follow) => block_on(follow.run(global.client(DEFAULT_TIMEOUT)?, true, output)),
             Self::Unfollow(follow) => block_on(follow.run(global.client(DEFAULT_TIMEOUT)?, false, output)),
+            Self::Press(press) => block_on(press.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Forward(forward) => block_on(forward.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Remind(remind) => block_on(remind.run(global.client(DEFAULT_TIMEOUT)?, output)),
             Self::Later(later) => block_on(later.run(global.client(DEFAULT_TIMEOUT)?, output)),

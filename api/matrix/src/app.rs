@@ -12,6 +12,7 @@ use quorate_state_machine::matrix::{GetMatrix, RoomIndex};
 
 use crate::app_services::AppServices;
 use crate::error::Error;
+use crate::oauth::assistants::clients::Fetches;
 use crate::push::counts::CountCache;
 use crate::sync::devices::SyncNotes;
 use crate::sync::indexing::INDEXED_ROOMS_MIN;
@@ -24,6 +25,7 @@ pub(crate) struct App {
     pub(crate) counts: Arc<CountCache>,
     pub(crate) sync_notes: SyncNotes,
     pub(crate) app_services: AppServices,
+    pub(crate) document_fetches: Fetches,
     /// Set once this node has seen that the API is ready. It never changes.
     server_name: OnceLock<String>,
 }
@@ -37,6 +39,7 @@ impl App {
             counts: Arc::default(),
             sync_notes: SyncNotes::default(),
             app_services: AppServices::default(),
+            document_fetches: Fetches::default(),
             server_name: OnceLock::new(),
         }
     }

@@ -63,6 +63,7 @@ pub(crate) fn reply_empty() -> Reply {
 pub(crate) struct Call<'a> {
     pub(crate) app: &'a App,
     pub(crate) service: &'a Service,
+    /// It is empty in the OAuth of assistants.
     pub(crate) server_name: &'a str,
     pub(crate) id: String,
     /// The caller whom the token claims to be, or the error for an endpoint that needs one.
@@ -103,6 +104,10 @@ impl Request for Call<'_> {
 }
 
 impl Call<'_> {
+    pub(crate) fn is_for_assistants(&self) -> bool {
+        crate::oauth::assistants::has_path(self.parts.uri.path())
+    }
+
     /// Returns a part of the path, or an empty text if the route has no such part.
     pub(crate) fn segment(&self, name: &str) -> &str {
         self.path

@@ -18,6 +18,7 @@ use quorate_service::admission::concurrency::{Class, ReservedConnection};
 use quorate_service::admission::offload::{self, Offload};
 use quorate_service::admission::rate_key::RateKey;
 use quorate_service::admission::response_budget;
+use quorate_service::auth::assistants;
 use quorate_service::config::Limits;
 use quorate_service::error::{Error as ServiceError, Kind};
 use quorate_service::replica::Level;
@@ -98,6 +99,10 @@ pub(crate) async fn handle(app: &App, route: &str, endpoints: &[Endpoint], reque
     ];
     let headers = response.headers_mut();
     headers.extend(cors.map(|(name, value)| (name, HeaderValue::from_static(value))));
+    if oauth::assistants::has_path(route) {
+        let allowed = HeaderValue::from_static("Content-Type, Authorization, MCP-Protocol-Version");
+        headers.insert(header::ACCESS_CONTROL_ALLOW_HEADERS, allowed);
+    }
     headers
         .entry(header::CACHE_CONTROL)
         .or_insert(HeaderValue::from_static("no-store"));
@@ -119,7 +124,12 @@ pub(crate) async fn handle(app: &App, route: &str, endpoints: &[Endpoint], reque
 
 /// Applies the node's limits, reads the body and calls the handler.
 async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, body: &mut Body) -> Reply {
-    let (service, class, server_name) = (&*app.service, endpoint.class, app.server_name().await?);
+    let (service, class) = (&*app.service, endpoint.class);
+    let is_matrix = !oauth::assistants::has_path(parts.uri.path());
+    let server_name = match is_matrix {
+        true => app.server_name().await?,
+        false => assistants::origin(service).map(|_| "").map_err(oauth::not_offered)?,
+    };
     let path = RawPathParams::from_request_parts(&mut parts, &())
         .await
         .map_err(Error::invalid)?;
@@ -219,7 +229,7 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
     }
     let response = match (answered, &caller) {
         // A client whose device still exists must keep its keys, and only sign in again.
-        (Err(error), Ok(Caller::Session(token))) if error.code == UNKNOWN_TOKEN => {
+        (Err(error), Ok(Caller::Session(token))) if is_matrix && error.code == UNKNOWN_TOKEN => {
             let key = noted.and_then(|noted| noted.session).unwrap_or(*token);
             let has_device = call.read_as_root(|state| Ok(state.has_device_with(key)?));
             return Err(error.with("soft_logout", has_device.await?));
@@ -230,7 +240,7 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
         service.note_token_use(noted);
     }
     // A sync records its own use.
-    if let (Ok(Caller::Session(token)), false) = (&caller, class == Class::Wait) {
+    if let (Ok(Caller::Session(token)), false) = (&caller, class == Class::Wait || !is_matrix) {
         service.note_device_use(*token);
     }
     Ok(response_budget::count_response(service, claimed, response).await?)
@@ -258,7 +268,11 @@ async fn identify(
         Some(caller) => return Ok((Ok(caller), None)),
         None => {}
     }
-    let Some(found) = app.app_services.with_token(&app.service, token, level).await? else {
+    let found = match server_name {
+        "" => None,
+        _ => app.app_services.with_token(&app.service, token, level).await?,
+    };
+    let Some(found) = found else {
         return unauthorized(UNKNOWN_TOKEN, "the token is invalid or has expired");
     };
     let named = query.iter().find(|(name, _)| name == "user_id");

@@ -1,6 +1,9 @@
 //! Sign-in by OAuth 2.0 (ADR 42). This file has the discovery. A sign-in then passes `clients`, `consent` and `tokens`.
+//!
+//! `assistants` offers the same steps for `/mcp`, at paths that work without the Matrix API.
 
 pub(crate) mod account;
+pub(crate) mod assistants;
 pub(crate) mod clients;
 pub(crate) mod consent;
 pub(crate) mod tokens;
@@ -10,11 +13,12 @@ use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use http::{HeaderValue, StatusCode, header};
+use quorate_service::auth::apps::is_secure;
 use quorate_service::error::Cause;
 use quorate_service::replica::Level;
+use quorate_state_machine::TypedCommand;
 use quorate_state_machine::engine::version::{GetVersion, HOW_TO_RAISE};
-use quorate_state_machine::matrix::{Approve, OAUTH};
-use reqwest::Url;
+use quorate_state_machine::matrix::OAUTH;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
@@ -72,7 +76,9 @@ pub(crate) fn keep_signed_in(route: &str, mut error: Response) -> Response {
 
 /// Returns the address of the chat page.
 fn public_url(call: &Call<'_>) -> Result<String, Error> {
-    let is_secure = |url: &str| Url::parse(url).is_ok_and(|url| url.scheme() == "https" || is_loopback(&url));
+    if call.is_for_assistants() {
+        return quorate_service::auth::assistants::origin(call.service).map_err(not_offered);
+    }
     match call.service.settings().public_url.as_deref() {
         Some(url) if is_secure(url) => Ok(url.to_owned()),
         _ => Err(not_offered("OAuth needs a `--public-url` with https")),
@@ -80,7 +86,7 @@ fn public_url(call: &Call<'_>) -> Result<String, Error> {
 }
 
 /// Returns the error that makes clients use `/login`.
-fn not_offered(why: &str) -> Error {
+pub(crate) fn not_offered(why: &str) -> Error {
     Error::new(StatusCode::NOT_FOUND, "M_UNRECOGNIZED", why)
 }
 
@@ -89,22 +95,19 @@ fn issuer(call: &Call<'_>) -> Result<String, Error> {
     Ok(format!("{}/_matrix/oauth/", public_url(call)?))
 }
 
-fn is_loopback(url: &Url) -> bool {
-    url.scheme() == "http" && matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"))
-}
-
 /// Sends the browser to a view of the chat page, which gets the request's query.
 fn open_view(call: &Call<'_>, view: &str) -> Reply {
     let url = format!(
-        "{}/#{view}={}",
+        "{}/#{view}={}{}",
         public_url(call)?,
+        if call.is_for_assistants() { "mcp&" } else { "" },
         call.parts.uri.query().unwrap_or_default()
     );
     Ok((StatusCode::SEE_OTHER, [(header::LOCATION, url)]).into_response())
 }
 
 /// Records what the user of the chat page agrees to. The page learns from `cause` that it must confirm its session.
-async fn approve(call: &Call<'_>, approval: Approve) -> Result<(), Error> {
+async fn approve(call: &Call<'_>, approval: impl TypedCommand) -> Result<(), Error> {
     match call.write(approval).await {
         Err(error) if error.cause == Some(Cause::Confirmation) => Err(error.with("cause", "confirmation")),
         written => written.map(drop),

@@ -61,6 +61,7 @@ macro_rules! endpoints {
 }
 
 /// Builds the routes of the Matrix API, for `quorate_api::serve_with`. They answer 404 until that API is enabled.
+/// The OAuth of assistants is among them, and depends only on the setting `mcp`.
 ///
 /// # Panics
 /// Panics outside a Tokio runtime.
@@ -121,6 +122,16 @@ pub fn router(service: Arc<Service>) -> Router {
         OAUTH POST "/revoke" Write oauth::tokens::revoke;
         OAUTH GET "/account" Read oauth::account::open;
         OAUTH POST "/account" Write oauth::account::act;
+
+        ROOT GET "/.well-known/oauth-protected-resource" | "/.well-known/oauth-protected-resource/mcp"
+            Read oauth::assistants::resource;
+        ROOT GET "/.well-known/oauth-authorization-server" Read oauth::assistants::metadata;
+        ROOT POST "/oauth/register" Read oauth::assistants::clients::register;
+        ROOT GET "/oauth/authorize" Read oauth::consent::open;
+        ROOT GET "/oauth/consent" Wait oauth::assistants::consent::describe;
+        ROOT POST "/oauth/consent" Wait oauth::assistants::consent::give;
+        ROOT POST "/oauth/token" Write oauth::tokens::grant;
+        ROOT POST "/oauth/revoke" Write oauth::tokens::revoke;
 
         CLIENT GET "/devices" | "/devices/{device}" Read devices::get;
         CLIENT PUT "/devices/{device}" Write devices::rename;

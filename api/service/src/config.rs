@@ -36,6 +36,9 @@ pub struct ServiceOptions {
     /// Whether mails leave out the text of messages, whatever users prefer.
     #[doc(hidden)]
     pub mail_hides_text: bool,
+    /// Whether assistants and bots may use `/mcp`.
+    #[doc(hidden)]
+    pub mcp: bool,
     /// The attempts to sign in that one address may make per second.
     pub sign_in_rate: SignInRate,
     /// Further settings of issuers, by their `iss`.

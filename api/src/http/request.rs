@@ -14,6 +14,7 @@ use quorate_service::admission::body;
 use quorate_service::admission::budget::LARGE_BYTES;
 use quorate_service::admission::concurrency::{Class, Permit, ReservedConnection};
 use quorate_service::admission::offload::Offload;
+use quorate_service::auth::assistants::Admitted;
 use quorate_service::auth::token;
 use quorate_service::context::Context;
 use quorate_service::dispatch::{Consistency, WriteTerms};
@@ -153,6 +154,15 @@ impl Call {
         Params::parse(self.parts.uri.query(), &self.operation.query)
     }
 
+    /// Returns the caller whom `/mcp` has admitted if one of its tools makes this request, or else the one that the headers
+    /// name. A client cannot set an extension.
+    fn caller(&self) -> Result<Result<Caller, Problem>, Problem> {
+        match self.parts.extensions.get::<Admitted>() {
+            Some(admitted) => Ok(Ok(admitted.caller.clone())),
+            None => credentials::caller(&self.app.accounts, &self.parts.headers),
+        }
+    }
+
     /// Parses the headers and query string of a write.
     pub(crate) fn write_intent(&self) -> Result<WriteIntent, Problem> {
         self.write_intent_of(&self.params()?)
@@ -162,7 +172,7 @@ impl Call {
     pub(crate) fn write_intent_of(&self, params: &Params) -> Result<WriteIntent, Problem> {
         headers::check_read_headers(&self.parts.headers)?;
         Ok(WriteIntent {
-            caller: credentials::caller(&self.app.accounts, &self.parts.headers)?,
+            caller: self.caller()?,
             conditions: headers::conditions(&self.parts.headers)?,
             idempotency_key: headers::idempotency_key(&self.parts.headers)?.filter(|_| self.operation.stores_key()),
             fingerprint_body: None,
@@ -184,7 +194,7 @@ impl Call {
         headers::check_write_headers(&self.parts.headers)?;
         let min_position = headers::position(&self.parts.headers, &crate::http::header_names::X_MIN_POSITION)?;
         Ok(ReadIntent {
-            caller: credentials::caller(&self.app.accounts, &self.parts.headers)?,
+            caller: self.caller()?,
             options: ReadOptions {
                 deadline: self.deadline()?,
                 level,

@@ -74,6 +74,7 @@ fn shared_settings(in_force: &InForce, keys: Option<&KeyOptions>) -> Vec<(&'stat
         ("support-page", digest(&service.support_page)),
         ("push-contact", digest(&accounts.push_contact)),
         ("mail-hide-text", either(service.mail_hides_text, "on", "off")),
+        ("mcp", either(service.mcp, "on", "off")),
         ("sign-in-rate", service.sign_in_rate.per_s().to_string()),
         ("erase-within", format!("{}s", in_force.erase_within.as_secs())),
         ("keys-dir", either(keys.is_some(), "set", "unset")),

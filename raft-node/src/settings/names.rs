@@ -14,6 +14,7 @@ pub const GROUPS: &[&[&str]] = &[
     &["cors-origin"],
     &["push-contact"],
     &["mail-hide-text"],
+    &["mcp"],
     &["user-rate-limit", "user-rate-burst"],
     &["file-bytes-max"],
     &["file-quota"],

@@ -5,6 +5,8 @@
 
 pub(crate) mod account_state;
 pub mod apply;
+#[doc(hidden)]
+pub mod assistant;
 pub mod codec;
 pub mod command;
 pub(crate) mod file_id;

@@ -55,7 +55,9 @@ pub use self::devices::cross_signing::{AddSignatures, PutSigningKeys, SIGNED_KEY
 pub use self::devices::key_backup::{BackupKey, BackupScope, BackupVersion, EditKeyBackup, KeyBackupState};
 pub use self::devices::keys::{ClaimKeys, ClaimedKeys, PublicKey, UploadKeys, signed_part};
 #[doc(hidden)]
-pub use self::devices::oauth::{AppCode, Approve, OAUTH, RedeemCode};
+pub use self::devices::oauth::assistants::ApproveAssistant;
+#[doc(hidden)]
+pub use self::devices::oauth::{AppCode, Approve, FindCode, OAUTH, RedeemCode};
 #[doc(hidden)]
 pub use self::devices::replay::{EndReplayedSession, IsTokenOld, ShownToken};
 pub use self::devices::to_device::{SendToDevices, SentToDevices};

@@ -3,6 +3,8 @@
 #[doc(hidden)]
 pub mod access;
 #[doc(hidden)]
+pub mod assistants;
+#[doc(hidden)]
 pub mod dependents;
 mod erasure_requests;
 mod erasures;

@@ -5,7 +5,7 @@ use quorate_client::wire::{Forwarded, Message, MessagePlace, Post};
 
 use super::{file, history};
 use crate::terminal::exit::Failure;
-use crate::terminal::output::{Output, escape_name, escape_text};
+use crate::terminal::output::{Output, escape_text};
 
 const EXAMPLES: &str = "Examples:
   quorate forward lobby 1 'have a look' --to-user bob --as alice
@@ -67,7 +67,8 @@ pub(super) async fn lines(client: &Client, messages: &[Message]) -> Result<Strin
 fn quoted(shown: &Forwarded) -> impl Iterator<Item = String> {
     let said = shown.messages.iter().map(|it| {
         let files: String = it.files.iter().map(file::label).collect();
-        let (time, sender) = (history::time(&it.sent_at), escape_name(&it.sender));
+        let time = history::time(&it.sent_at);
+        let sender = history::author(&it.sender, it.assistant.as_deref());
         format!("{time}  <{sender}> {}{files}", escape_text(&it.text))
     });
     let gone = shown.gone.then(|| "(no longer available)".to_owned());

@@ -118,7 +118,8 @@ fn local_time_zone() -> Option<String> {
 fn line(SearchResult { room, message, excerpt }: &SearchResult) -> String {
     let text: String = excerpt.iter().map(|part| escape_text(&part.text)).collect();
     let files: String = message.files.iter().map(file::label).collect();
-    let (room, sender) = (escape_name(room), escape_name(&message.sender));
+    let room = escape_name(room);
+    let sender = super::history::author(&message.sender, message.assistant.as_deref());
     format!(
         "{room} {:>6}  {}  <{sender}> {text}{files}",
         message.seq,

@@ -3,6 +3,7 @@
 //! the policy.
 
 mod access;
+mod assistants;
 mod erasure_requests;
 mod erasures;
 mod factors;
@@ -24,6 +25,7 @@ mod user_settings;
 mod users;
 
 pub use self::access::*;
+pub use self::assistants::*;
 pub use self::erasure_requests::*;
 pub use self::erasures::*;
 pub use self::factors::*;

@@ -5,19 +5,19 @@
 use axum::Json;
 use axum::response::IntoResponse;
 use http::StatusCode;
-use quorate_service::auth::apps;
+use quorate_service::auth::apps::{self, is_loopback};
 use quorate_state_machine::accounts::sessions::apps::App;
 use quorate_state_machine::fields;
 use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::{GRANT_TYPES, is_loopback, pack, public_url, refusal, unpack};
+use super::{GRANT_TYPES, pack, public_url, refusal, unpack};
 use crate::call::{Call, Reply};
 use crate::error::Error;
 
 /// The maximum length of an id, which must fit into URLs. Larger metadata is refused.
-const ID_BYTES_MAX: usize = 2048;
+pub(super) const ID_BYTES_MAX: usize = 2048;
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct Metadata {
@@ -47,7 +47,11 @@ pub(crate) async fn register(call: &Call<'_>) -> Reply {
     let client = client.map_err(|_| invalid("`client_uri` or `redirect_uris` is missing, or a field is malformed"))?;
     let id = pack(&client);
     Metadata::of(&id)?;
-    // RFC 7591 lets a server replace what it does not support.
+    registered(&client, id)
+}
+
+/// Answers a registration. RFC 7591 lets a server replace what it does not support.
+pub(super) fn registered(client: &impl Serialize, id: String) -> Reply {
     let mut body = json!(client);
     body["client_id"] = id.into();
     body["token_endpoint_auth_method"] = "none".into();
@@ -111,11 +115,11 @@ impl Metadata {
     }
 }
 
-fn invalid(text: &str) -> Error {
+pub(super) fn invalid(text: &str) -> Error {
     refusal("invalid_client_metadata", text)
 }
 
-fn parse(uri: &str) -> Option<Url> {
+pub(super) fn parse(uri: &str) -> Option<Url> {
     Url::parse(uri)
         .ok()
         .filter(|url| url.username().is_empty() && url.password().is_none())

@@ -2,7 +2,7 @@
 //!
 //! Anybody can register a redirect URI. So the browser goes there only after a click, even with an error.
 
-use quorate_service::auth::{oidc, token};
+use quorate_service::auth::{assistants, oidc, token};
 use quorate_service::replica::Level;
 use quorate_state_machine::accounts::sessions::apps::{APPS, IsAppBlocked};
 use quorate_state_machine::engine::version::GetVersion;
@@ -24,7 +24,7 @@ const CARRIED_BYTES_MAX: usize = 512;
 const CHALLENGE_BYTES: usize = 43;
 
 /// An error code of RFC 6749, and its description.
-type Problem = (&'static str, &'static str);
+pub(super) type Problem = (&'static str, &'static str);
 
 /// What a code says. Changing it changes the code's hash, which the cluster then does not know.
 #[derive(Serialize, Deserialize)]
@@ -33,11 +33,14 @@ pub(super) struct Grant {
     pub(super) device: String,
     pub(super) scope: String,
     pub(super) nonce: Option<String>,
-    secret: String,
+    pub(super) secret: String,
 }
 
-pub(super) fn hash_of(code: &str, client_id: &str, redirect_uri: &str, challenge: &str) -> TokenHash {
-    token::hash(&token::hex_digest(&[code, client_id, redirect_uri, challenge]))
+/// The hash of an assistant's code also covers its resource, so the code is unknown at the other token endpoint.
+pub(super) fn hash_of(call: &Call<'_>, code: &str, client_id: &str, redirect_uri: &str, challenge: &str) -> TokenHash {
+    let mut words = vec![code, client_id, redirect_uri, challenge];
+    words.extend(call.is_for_assistants().then_some(assistants::PATH));
+    token::hash(&token::hex_digest(&words))
 }
 
 pub(crate) async fn open(call: &Call<'_>) -> Reply {
@@ -80,11 +83,11 @@ pub(crate) async fn give(call: &Call<'_>) -> Reply {
         secret: oidc::random_text(),
     });
     let [id, uri, challenge] = ["client_id", "redirect_uri", "code_challenge"].map(|name| param(call, name));
-    approve(call, Approve::Code(hash_of(&code, id, uri, challenge))).await?;
+    approve(call, Approve::Code(hash_of(call, &code, id, uri, challenge))).await?;
     reply(json!({ "redirect": callback(call, &url, &[("code", code.as_str())]) }))
 }
 
-fn param<'a>(call: &'a Call<'_>, name: &str) -> &'a str {
+pub(super) fn param<'a>(call: &'a Call<'_>, name: &str) -> &'a str {
     call.param(name).unwrap_or_default()
 }
 
@@ -97,18 +100,25 @@ fn client_of(call: &Call<'_>) -> Result<(Metadata, Url), Error> {
     Ok((client, url))
 }
 
-/// Like [`check`], and tells the person of a block before they sign in. The rules refuse the code in any case.
+/// Returns the device's id and the scope that is granted. It tells the person of a block before they sign in. The rules
+/// refuse the code in any case.
 async fn check_with_block(call: &Call<'_>, client: &Metadata) -> Result<Result<(String, String), Problem>, Error> {
     let address = client.app(call.param("redirect_uri")).map(|app| app.address);
-    let asked = || IsAppBlocked(address.clone().unwrap_or_default());
+    let checked = check(call, address.unwrap_or_default()).await?;
+    let problem = ("invalid_scope", "the scope must name the client API and one device");
+    Ok(checked.and_then(|()| parse_scope(param(call, "scope")).ok_or(problem)))
+}
+
+/// Checks what all authorization requests have in common, for the app at this address.
+pub(super) async fn check(call: &Call<'_>, address: String) -> Result<Result<(), Problem>, Error> {
+    let asked = || IsAppBlocked(address.clone());
     Ok(match call.query(call.anonymous(), Level::Local, asked).await? {
         true => Err(("access_denied", "an admin has blocked this app")),
-        false => check(call),
+        false => check_parameters(call),
     })
 }
 
-/// Checks the other parameters. Returns the device's id and the scope that is granted.
-fn check(call: &Call<'_>) -> Result<(String, String), Problem> {
+fn check_parameters(call: &Call<'_>) -> Result<(), Problem> {
     if param(call, "response_type") != "code" {
         return Err(("unsupported_response_type", "`response_type` must be `code`"));
     }
@@ -124,7 +134,7 @@ fn check(call: &Call<'_>) -> Result<(String, String), Problem> {
     if param(call, "prompt") == "none" {
         return Err(("consent_required", "this server always asks the user"));
     }
-    parse_scope(param(call, "scope")).ok_or(("invalid_scope", "the scope must name the client API and one device"))
+    Ok(())
 }
 
 /// Returns the device's id, and the scope without its unknown words.
@@ -147,7 +157,7 @@ fn parse_scope(scope: &str) -> Option<(String, String)> {
 }
 
 /// Returns the redirect URI with this result and the client's `state`.
-fn callback(call: &Call<'_>, redirect: &Url, result: &[(&str, &str)]) -> String {
+pub(super) fn callback(call: &Call<'_>, redirect: &Url, result: &[(&str, &str)]) -> String {
     let (mut url, is_fragment) = (redirect.clone(), param(call, "response_mode") == "fragment");
     if is_fragment {
         url.set_query(None);

@@ -8,16 +8,17 @@ use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use quorate_service::auth::refresh::{self, Tokens};
 use quorate_service::auth::token;
+use quorate_service::replica::Level;
 use quorate_state_machine::accounts::sessions::apps::APPS;
 use quorate_state_machine::engine::codec::Since;
-use quorate_state_machine::matrix::{AppCode, EditDevices, RedeemCode};
+use quorate_state_machine::matrix::{AppCode, EditDevices, FindCode, RedeemCode};
 use quorate_state_machine::{Caller, Code, EndSession, TokenHash, UserId};
 use reqwest::Url;
 use serde_json::{Value, json};
 
 use super::clients::Metadata;
 use super::consent::{Grant, hash_of};
-use super::{issuer, pack, refusal, unpack};
+use super::{assistants, issuer, pack, refusal, unpack};
 use crate::call::{Call, Reply, reply, reply_empty, terms};
 use crate::error::{Error, UNKNOWN_TOKEN};
 use crate::routes::sessions::tokens::end_if_replayed;
@@ -42,6 +43,9 @@ impl Form {
 
 pub(crate) async fn grant(call: &Call<'_>) -> Reply {
     let form = Form::of(call);
+    if call.is_for_assistants() && !assistants::is_resource(call, form.get("resource").ok()) {
+        return Err(refusal("invalid_target", assistants::WRONG_RESOURCE));
+    }
     let granted = match form.get("grant_type")? {
         "authorization_code" => redeem(call, &form).await,
         "refresh_token" => renew(call, &form).await,
@@ -52,27 +56,33 @@ pub(crate) async fn grant(call: &Call<'_>) -> Reply {
     };
     // An outage must keep its status, because clients sign out after `invalid_grant`.
     reply(granted.map_err(|error| match error.refusal {
-        Some(Code::Unauthenticated | Code::Forbidden) => invalid_grant(),
+        Some(Code::Unauthenticated | Code::Forbidden | Code::Conflict) => invalid_grant(),
         _ => error,
     })?)
 }
 
 async fn redeem(call: &Call<'_>, form: &Form) -> Result<Value, Error> {
     let (issuer, code, client_id) = (issuer(call)?, form.get("code")?, form.get("client_id")?);
-    let (client, verifier) = (Metadata::of(client_id)?, form.get("code_verifier")?);
+    // The code of an assistant has stored all that is needed of its client.
+    let client = (!call.is_for_assistants()).then(|| Metadata::of(client_id));
+    let (client, verifier) = (client.transpose()?, form.get("code_verifier")?);
     let challenge = BASE64_URL_SAFE_NO_PAD.encode(digest(&SHA256, verifier.as_bytes()));
     let grant: Grant = unpack(code).ok_or_else(invalid_grant)?;
     let (user, code) = (
         UserId(grant.user),
-        hash_of(code, client_id, form.get("redirect_uri")?, &challenge),
+        hash_of(call, code, client_id, form.get("redirect_uri")?, &challenge),
     );
     // This read keeps made-up codes out of the log.
     check_unused(call, user, code).await?;
-    let subject = call.read_as_root(|state| Ok(state.user_id(user)?)).await?;
-
-    let app = client.app(Some(form.get("redirect_uri")?)).ok_or_else(invalid_grant)?;
     let session = token::hash(&token::new());
-    let mut tokens = Tokens::new(call.service, session);
+    let (mut tokens, app, subject) = match &client {
+        Some(client) => {
+            let subject = call.read_as_root(|state| Ok(state.user_id(user)?)).await?;
+            let app = client.app(Some(form.get("redirect_uri")?)).ok_or_else(invalid_grant)?;
+            (Tokens::new(call.service, session), Some(app), Some(subject))
+        }
+        None => (Tokens::for_assistant(call.service, session), None, None),
+    };
     let command = RedeemCode {
         user,
         code,
@@ -81,7 +91,7 @@ async fn redeem(call: &Call<'_>, form: &Form) -> Result<Value, Error> {
         session,
         pair: tokens.hashed(),
         ttl_ms: call.service.settings().session_ttl_ms,
-        app: Since(call.has_version(APPS).await?.then_some(app)),
+        app: Since(call.has_version(APPS).await?.then_some(app).flatten()),
     };
     let redeemed = call.write_in(call.anonymous(), command).await;
     if redeemed.as_ref().is_err_and(|error| error.refusal.is_some()) {
@@ -92,7 +102,7 @@ async fn redeem(call: &Call<'_>, form: &Form) -> Result<Value, Error> {
     tokens.expires_in_ms = tokens
         .expires_in_ms
         .min(redeemed?.expires_at_ms.saturating_sub(1000 * now_s));
-    if let Some(name) = client.client_name {
+    if let Some(name) = client.and_then(|client| client.client_name) {
         // The client has signed in, even if its device gets no name.
         let _ = call
             .write_in(call.context_of(Caller::Session(session)), EditDevices::NameOwn(name))
@@ -115,7 +125,8 @@ async fn redeem(call: &Call<'_>, form: &Form) -> Result<Value, Error> {
 
 /// Refuses an unknown or used code. A used one may have been stolen, so the session that it gave ends.
 async fn check_unused(call: &Call<'_>, user: UserId, code: TokenHash) -> Result<(), Error> {
-    let found = call.read_as_root(|state| Ok(state.app_code(user, code)?)).await?;
+    let asked = || FindCode(user, code);
+    let found = call.query(call.anonymous(), Level::Linearizable, asked).await?;
     let AppCode { given, .. } = found.ok_or_else(invalid_grant)?;
     let Some(session) = given else {
         return Ok(());
@@ -126,9 +137,14 @@ async fn check_unused(call: &Call<'_>, user: UserId, code: TokenHash) -> Result<
 
 async fn renew(call: &Call<'_>, form: &Form) -> Result<Value, Error> {
     let (shown, client_id) = (form.get("refresh_token")?, form.get("client_id")?);
+    if token::refreshes_assistant(shown) != call.is_for_assistants() {
+        return Err(invalid_grant());
+    }
     end_if_replayed(call, shown).await?;
-    let app = Metadata::of(client_id).ok().and_then(|client| client.app(None));
-    let client = Some((client_id, app.as_ref().ok_or_else(invalid_grant)?));
+    let of_matrix = || Metadata::of(client_id).ok()?.app(None);
+    let app = (!call.is_for_assistants()).then(|| of_matrix().ok_or_else(invalid_grant));
+    let app = app.transpose()?;
+    let client = Some((client_id, app.as_ref()));
     let attempt = |context| async move { refresh::exchange(call.service, &context, terms(), shown, client).await };
     Ok(describe(&call.retry(call.anonymous(), attempt).await?))
 }

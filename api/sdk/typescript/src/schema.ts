@@ -976,6 +976,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/hand-overs/{ticket}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Take the data that a page has left
+         * @description Needs no token. A ticket works once.
+         */
+        get: operations["takeHandOver"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/hooks": {
         parameters: {
             query?: never;
@@ -1579,6 +1599,46 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/me/assistants": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the caller's assistants
+         * @description These have been connected to `/mcp`. They are also listed while that is turned off.
+         */
+        get: operations["listAssistants"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/me/assistants/{assistant}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /**
+         * Disconnect an assistant
+         * @description Its tokens are refused from then on. Its messages stay.
+         */
+        delete: operations["disconnectAssistant"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/me/blocked": {
         parameters: {
             query?: never;
@@ -1804,6 +1864,26 @@ export interface paths {
         post: operations["eraseMe"];
         /** Take back your request to be erased */
         delete: operations["withdrawErasureRequest"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/me/hand-over": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Leave data for a page that moves to this node
+         * @description The chat page uses this when its own node has left the cluster. Only the node that receives the request keeps the data, in memory, for a minute.
+         */
+        post: operations["leaveHandOver"];
+        delete?: never;
         options?: never;
         head?: never;
         patch?: never;
@@ -2156,6 +2236,26 @@ export interface paths {
          * @description The secret is not stored until you send it to `PUT /v1/me/totp`. You may have to prove your identity first, with `POST /v1/me/confirmation`.
          */
         post: operations["beginTotp"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/nodes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the URLs of the nodes
+         * @description Needs no token. Ask again when the header `X-Quorate-Node-List` of a response changes.
+         */
+        get: operations["listNodes"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -3138,6 +3238,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/rooms/{room}/messages/{seq}/presses": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Press a button of a message
+         * @description For those who may write in the room. The message's author gets the event `press`. The answer is 409 if the message has no such button or option, or if its author no longer has access to the room.
+         */
+        post: operations["pressButton"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/rooms/{room}/messages/{seq}/previews": {
         parameters: {
             query?: never;
@@ -3147,7 +3267,7 @@ export interface paths {
         };
         /**
          * Read the previews of a message's links
-         * @description When a preview is ready, the node sets the message's attribute `link_preview` to a number. A message without this number has no preview.
+         * @description When a preview is ready, the node sets the message's `preview_rev`. A message without it has no preview.
          */
         get: operations["listLinkPreviews"];
         put?: never;
@@ -3214,6 +3334,26 @@ export interface paths {
         put?: never;
         /** Report a message to the admins and the room's moderators */
         post: operations["reportMessage"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/rooms/{room}/messages/{seq}/restore-forward": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Make an imported message a forward again
+         * @description For admins. `quorate backup restore --room` calls it. Returns 409 if the forward would show anything that the fingerprints do not name. Does nothing if the message has an original already.
+         */
+        post: operations["restoreForward"];
         delete?: never;
         options?: never;
         head?: never;
@@ -4551,6 +4691,7 @@ export interface components {
         AccountChange: {
             /** @description `sessions`, `data` or `invitations`. */
             part: string;
+            /** Format: int64 */
             user_id: number;
         };
         Acknowledge: {
@@ -4600,28 +4741,38 @@ export interface components {
         /** @description The caller's unread counts, summed over all rooms. */
         AllUnread: {
             /**
+             * Format: int64
              * @description The number of messages that were edited to mention the caller after the caller had read them. Absent if there
              *     are none.
              */
             edit_mentions?: number;
             /**
+             * Format: int64
              * @description The number of unread messages that mention the caller, including those in muted rooms. Each room adds at most
              *     100.
              */
             mentions: number;
-            /** @description The number of rooms with unread messages, excluding muted rooms. */
+            /**
+             * Format: int64
+             * @description The number of rooms with unread messages, excluding muted rooms.
+             */
             rooms: number;
             /**
+             * Format: int64
              * @description The number of replies that mention the caller and are unread in their thread, including those in muted rooms.
              * @default 0
              */
             thread_mentions: number;
             /**
+             * Format: int64
              * @description The number of unread replies in the threads that the caller follows, excluding muted rooms.
              * @default 0
              */
             thread_unread: number;
-            /** @description The number of unread messages in those rooms. */
+            /**
+             * Format: int64
+             * @description The number of unread messages in those rooms.
+             */
             unread: number;
         };
         AllUsers: {
@@ -4648,14 +4799,21 @@ export interface components {
         };
         /** @description Text to add to a streaming message. */
         Append: {
-            /** @description The number of UTF-8 bytes of the message before `text`. */
+            /**
+             * Format: int32
+             * @description The number of UTF-8 bytes of the message before `text`.
+             */
             offset: number;
             text: components["schemas"]["Text"];
         };
         Appended: {
-            /** @description The number of bytes that are stored on a majority of the nodes. */
+            /**
+             * Format: int64
+             * @description The number of bytes that are stored on a majority of the nodes.
+             */
             committed: number;
             /**
+             * Format: int64
              * @description The number of bytes that this node has accepted. It is the `offset` of the next append, and may be less than was
              *     sent.
              */
@@ -4678,7 +4836,37 @@ export interface components {
              */
             topic: string;
         };
+        Assistant: {
+            /**
+             * @description The host that got the access, or a URL scheme with its parts reversed. A program on the person's own machine has an
+             *     address that ends with `localhost`.
+             */
+            address: string;
+            /** @description Whether it has all rooms that the person may read, also later ones. */
+            all_rooms: boolean;
+            /**
+             * Format: int64
+             * @description The number of the connection, which is also that of its session.
+             */
+            assistant: number;
+            created_at: components["schemas"]["Time"];
+            /** @description It can be about an hour too early. Absent until a use has been recorded. */
+            last_used_at?: components["schemas"]["Time"];
+            /** @description What the assistant calls itself. Nobody has checked it. */
+            name: string;
+            /** @description The chosen rooms that still exist. Empty with `all_rooms`. */
+            rooms: string[];
+            /** @description Whether it may also send messages and react. */
+            write: boolean;
+        };
+        AssistantList: {
+            /** @description Oldest first. */
+            assistants: components["schemas"]["Assistant"][];
+            /** @description The URL to give to an assistant. Absent while assistants are turned off. */
+            url?: string;
+        };
         /**
+         * Format: int32
          * @description The number of failed deliveries after which a change is moved to the list of dead letters.
          * @default 10
          * @example 10
@@ -4717,21 +4905,34 @@ export interface components {
         Backup: {
             /** @description The backup's id, used to request its pieces. */
             backup: string;
+            /** Format: int64 */
             bytes: number;
             /** @description Absent if the node is older than version 0.2.0, because such a node does not check backups. */
             check?: components["schemas"]["BackupCheck"];
             cluster_id: string;
             files: components["schemas"]["BackupFile"][];
-            /** @description The id of the node that holds the backup. Only this node can serve its pieces. */
+            /**
+             * Format: int64
+             * @description The id of the node that holds the backup. Only this node can serve its pieces.
+             */
             node: number;
-            /** @description The size of each piece except the last. */
+            /**
+             * Format: int64
+             * @description The size of each piece except the last.
+             */
             piece_bytes: number;
-            /** @description The number of pieces. They are numbered from 1. */
+            /**
+             * Format: int64
+             * @description The number of pieces. They are numbered from 1.
+             */
             pieces: number;
             /** @description The position up to which the backup includes all changes. */
             position: string;
             taken_at: string;
-            /** @description The cluster version. */
+            /**
+             * Format: int64
+             * @description The cluster version.
+             */
             version: number;
         };
         /** @description The progress of a backup's integrity check. The node discards a backup that fails the check. */
@@ -4742,6 +4943,7 @@ export interface components {
             finished: boolean;
         };
         BackupFile: {
+            /** Format: int64 */
             bytes: number;
             name: string;
         };
@@ -4753,6 +4955,7 @@ export interface components {
             cause?: string;
             /** @description The cause, in English. */
             detail: string;
+            /** Format: int64 */
             node: number;
             /**
              * @description The step that fails: `place` (reaching the directory or bucket), `log` (copying the log), `files` (copying
@@ -4765,9 +4968,14 @@ export interface components {
         BackupSchedule: {
             /** @description When the newest base (a copy of the whole state) was taken. */
             base_at?: components["schemas"]["Time"];
+            /** Format: int64 */
             every_ms: number;
+            /** Format: int64 */
             keep_ms: number;
-            /** @description The node that makes the backups. */
+            /**
+             * Format: int64
+             * @description The node that makes the backups.
+             */
             node?: number;
             /** @description True after a restore or a recovery, until the schedule is set again. */
             paused: boolean;
@@ -4776,7 +4984,10 @@ export interface components {
             problems: components["schemas"]["BackupProblem"][];
             /** @description When the cluster last tested its backups with a successful trial restore. */
             proven_at?: components["schemas"]["Time"];
-            /** @description The age of `restorable_until`, by the cluster's clock. */
+            /**
+             * Format: int64
+             * @description The age of `restorable_until`, by the cluster's clock.
+             */
             restorable_age_ms?: number;
             /** @description The newest time that can be restored. Absent if none is known. */
             restorable_until?: components["schemas"]["Time"];
@@ -4808,6 +5019,11 @@ export interface components {
             client_id?: components["schemas"]["ClientId"];
             /** @description The ids of the files to attach. The sender must be allowed to read them. */
             files?: components["schemas"]["FileId"][];
+            /**
+             * @description The HTML of a message that has `sent_at`, or an empty text for none. Without this field, the attribute
+             *     `matrix_html` of such a message is its HTML. It needs cluster version 7, and cannot be part of a transaction.
+             */
+            html?: string;
             kind?: components["schemas"]["Kind"];
             mentions?: components["schemas"]["Mentions"];
             reply_to?: components["schemas"]["MessageSeq"];
@@ -4855,11 +5071,43 @@ export interface components {
          * @example the mail server is down
          */
         BusReason: string;
+        /** @description A button below a message. With `options`, it is a list to choose from. */
+        Button: {
+            id: components["schemas"]["ButtonId"];
+            label: components["schemas"]["ButtonLabel"];
+            /** @description The lists of a message may have 50 options in all. */
+            options?: components["schemas"]["ButtonOption"][];
+            style?: components["schemas"]["ButtonStyle"];
+        };
+        /**
+         * @description Names a button within its message, or an option within its list. People do not see it.
+         * @example approve
+         */
+        ButtonId: string;
+        /**
+         * Format: quorate-button-label
+         * @description Plain text of up to 200 bytes, without control characters. It must have more than spaces.
+         * @example Approve
+         */
+        ButtonLabel: string;
+        /** @description One option of a list. */
+        ButtonOption: {
+            id: components["schemas"]["ButtonId"];
+            label: components["schemas"]["ButtonLabel"];
+        };
+        /**
+         * @description `primary` marks the usual answer, and `danger` one that is hard to undo.
+         * @enum {string}
+         */
+        ButtonStyle: "primary" | "danger";
         /** @description A running call. */
         Call: {
             /** @description In the order in which they joined. */
             participants: components["schemas"]["CallParticipant"][];
-            /** @description How much longer the call rings for the user who made this request, or 0. */
+            /**
+             * Format: int64
+             * @description How much longer the call rings for the user who made this request, or 0.
+             */
             ring_ms: number;
             room: components["schemas"]["Name"];
             /** @description The seq of the message that represents the call in the room. */
@@ -4869,6 +5117,7 @@ export interface components {
         CallParticipant: {
             peer: components["schemas"]["Peer"];
             user: components["schemas"]["Name"];
+            /** Format: int64 */
             user_id: number;
         };
         CallPeer: {
@@ -4876,7 +5125,10 @@ export interface components {
         };
         Candidate: {
             data?: components["schemas"]["LockData"];
-            /** @description The time until the candidate expires. Count it from just before you sent the request. */
+            /**
+             * Format: int64
+             * @description The time until the candidate expires. Count it from just before you sent the request.
+             */
             expires_in_ms: number;
             id: components["schemas"]["Name"];
         };
@@ -4885,7 +5137,9 @@ export interface components {
             /** @description A description of what the change is waiting for, its progress, or why it failed. */
             detail: string;
             kind: components["schemas"]["ChangeKind"];
+            /** Format: int64 */
             node: number;
+            /** Format: int64 */
             replaces?: number;
             step: components["schemas"]["ChangeStep"];
         };
@@ -4915,6 +5169,7 @@ export interface components {
             room?: components["schemas"]["Name"];
             /** @description The secret that signs the requests. Only `putCheck` returns it. */
             secret?: string;
+            /** Format: int64 */
             timeout_ms: number;
             url: string;
         };
@@ -4940,17 +5195,24 @@ export interface components {
             changes: components["schemas"]["Change"][];
             cluster_id: string;
             /**
+             * Format: int64
              * @description The number of further voting nodes that may fail without stopping the cluster. Only voters that respond and are
              *     up to date count as working.
              */
             failures_tolerated: number;
-            /** @description The leader's node id. Absent while no leader is known. */
+            /**
+             * Format: int64
+             * @description The leader's node id. Absent while no leader is known.
+             */
             leader?: number;
             nodes: components["schemas"]["ClusterNode"][];
+            /** Format: int64 */
             term: number;
+            /** Format: int64 */
             version: number;
         };
         ClusterNode: {
+            /** Format: int64 */
             applied: number;
             /**
              * @description The hash of the commit that the node's program was built from, or `unknown`. It is present when `build_version`
@@ -4966,8 +5228,11 @@ export interface components {
              *     than version 0.2.0.
              */
             data?: string;
+            /** Format: int64 */
             id: number;
+            /** Format: int64 */
             lag: number;
+            /** Format: int64 */
             last_log: number;
             peer_addr: string;
             /** @description Whether the node is one of those that should lead, as set by `quorate node prefer`. */
@@ -4984,6 +5249,7 @@ export interface components {
             /** @description `leader`, `follower`, `candidate` or `unreachable`. */
             state: string;
             /**
+             * Format: int64
              * @description The highest cluster version that the node supports. Absent if it is unreachable, and in the answers of nodes
              *     older than version 0.2.0.
              */
@@ -5022,11 +5288,13 @@ export interface components {
         };
         /** @description A new link. Its token is not shown again. The link to share is the chat page's URL followed by `/#invite=TOKEN`. */
         CreatedInviteLink: {
+            /** Format: int64 */
             id: number;
             token: string;
         };
         /** @description A new key. Its token is not shown again. */
         CreatedKey: {
+            /** Format: int64 */
             key: number;
             token: string;
         };
@@ -5044,6 +5312,7 @@ export interface components {
             rev: components["schemas"]["Rev"];
         };
         DataKey: {
+            /** Format: int64 */
             bytes: number;
             key: components["schemas"]["Name"];
             rev: components["schemas"]["Rev"];
@@ -5052,6 +5321,7 @@ export interface components {
             keys: components["schemas"]["DataKey"][];
         };
         DeadLetter: {
+            /** Format: int64 */
             attempts: number;
             data: unknown;
             /** @description The kind of change, such as `message`. Later versions may add more. */
@@ -5075,7 +5345,10 @@ export interface components {
             deleted_at: components["schemas"]["Time"];
             /** @description The number of the deletion. */
             deletion: components["schemas"]["Rev"];
-            /** @description The id of the room or the user. */
+            /**
+             * Format: int64
+             * @description The id of the room or the user.
+             */
             id: number;
             /** @enum {string} */
             kind: "room" | "user";
@@ -5101,13 +5374,17 @@ export interface components {
             lost?: components["schemas"]["Lost"];
         };
         /**
+         * Format: int32
          * @description The maximum number of deliveries in one response.
          * @default 100
          * @example 100
          */
         DeliveriesMax: number;
         Delivery: {
-            /** @description The number of this delivery attempt, starting at 1. */
+            /**
+             * Format: int64
+             * @description The number of this delivery attempt, starting at 1.
+             */
             attempt: number;
             data: unknown;
             /** @description The kind of change, such as `message`. Later versions may add more. */
@@ -5128,7 +5405,10 @@ export interface components {
         DeliveryId: string;
         /** @description A piece of text that was just appended to a streaming message. */
         Delta: {
-            /** @description The number of UTF-8 bytes of the message before `text`. */
+            /**
+             * Format: int64
+             * @description The number of UTF-8 bytes of the message before `text`.
+             */
             offset: number;
             room: components["schemas"]["Name"];
             seq: components["schemas"]["MessageSeq"];
@@ -5170,7 +5450,10 @@ export interface components {
         /** @description How far the nodes have erased deleted data from their disks. */
         DiskErasure: {
             nodes: components["schemas"]["NodeErasure"][];
-            /** @description The revision of the latest request, or 0 if there was none. */
+            /**
+             * Format: int64
+             * @description The revision of the latest request, or 0 if there was none.
+             */
             requested: number;
         };
         /** @description Which advice to dismiss, and which to bring back. */
@@ -5190,17 +5473,30 @@ export interface components {
         Edited: {
             /** @description The message's attributes, if they may differ from those that it was sent with. */
             attributes?: components["schemas"]["Attributes"];
+            /** @description The message's buttons, if it has ever had any. An empty list means that they were removed. */
+            buttons?: components["schemas"]["Button"][];
             /** @description The time of the message's last edit. */
             edited_at?: string;
             /** @description The message's files, if they may differ from those that it was sent with. */
             files?: components["schemas"]["File"][];
+            /** @description The message's current `html`. Absent if it has none. */
+            html?: string;
             /** @description Whether a streaming message ended because nothing was appended for a minute. */
             interrupted?: boolean;
             /** @description The users that the message currently mentions. */
             mentions?: components["schemas"]["Mentions"];
-            /** @description The revision of this edit. The message may have been edited again since. */
+            /**
+             * Format: int64
+             * @description The message's current `preview_rev`. Absent if it has no preview.
+             */
+            preview_rev?: number;
+            /**
+             * Format: int64
+             * @description The revision of this edit. The message may have been edited again since.
+             */
             rev: number;
             room: string;
+            /** Format: int64 */
             seq: number;
             /** @description `true` while a streaming message grows, and `false` in the event that finishes or interrupts it. */
             streaming?: boolean;
@@ -5257,7 +5553,10 @@ export interface components {
          */
         EmojiName: string;
         EndedAccess: {
-            /** @description The number of entries that the request has found and ended. A device that has ended with its session may be missing. */
+            /**
+             * Format: int64
+             * @description The number of entries that the request has found and ended. A device that has ended with its session may be missing.
+             */
             ended: number;
             /** @description Whether the request has stopped before the end, to answer in time. Then repeat it. */
             more?: boolean;
@@ -5269,11 +5568,18 @@ export interface components {
             by?: string;
             /** @description Absent while the erasure is running. */
             done_at?: components["schemas"]["Time"];
+            /** Format: int64 */
             files: number;
-            /** @description The user's id. */
+            /**
+             * Format: int64
+             * @description The user's id.
+             */
             id: number;
+            /** Format: int64 */
             messages: number;
+            /** Format: int64 */
             reactions: number;
+            /** Format: int64 */
             rooms: number;
             /** @description True if nothing was erased, because the name in the request did not match the deleted account with this id. */
             unmatched?: boolean;
@@ -5296,7 +5602,10 @@ export interface components {
             at: components["schemas"]["Time"];
             /** @description Absent while the request waits. */
             declined_at?: components["schemas"]["Time"];
-            /** @description The user's id. */
+            /**
+             * Format: int64
+             * @description The user's id.
+             */
             id: number;
             /**
              * @description Only in the admins' list. `suspended`, `reported` (an open report is about one of the user's messages),
@@ -5338,7 +5647,10 @@ export interface components {
             passkeys: components["schemas"]["Passkey"][];
             /** @description Whether the user has a password. */
             password: boolean;
-            /** @description The number of unused recovery codes. */
+            /**
+             * Format: int64
+             * @description The number of unused recovery codes.
+             */
             recovery_codes: number;
             /**
              * @description True if the user is an admin and the policy's `admin_second_factor` is on. A password alone then gives no admin
@@ -5374,6 +5686,7 @@ export interface components {
             message: components["schemas"]["Message"];
             pin: components["schemas"]["PinEvent"];
             presence: components["schemas"]["Presence"];
+            press: components["schemas"]["Press"];
             reaction: components["schemas"]["ReactionEvent"];
             read: components["schemas"]["ReadEvent"];
             receipt: components["schemas"]["ReceiptEvent"];
@@ -5408,9 +5721,11 @@ export interface components {
          * @description An uploaded file. It never changes, unless it is deleted.
          */
         File: {
+            /** Format: int64 */
             bytes: number;
             /** @description The SHA-256 of the content, in lower-case hexadecimal. */
             digest: string;
+            /** Format: int64 */
             height?: number;
             id: components["schemas"]["FileId"];
             name?: string;
@@ -5421,7 +5736,10 @@ export interface components {
             removed?: boolean;
             /** @description The media type, which the node detects from the first bytes and, for office documents, the name. */
             type: string;
-            /** @description The displayed width in pixels, if the file is a picture. */
+            /**
+             * Format: int64
+             * @description The displayed width in pixels, if the file is a picture.
+             */
             width?: number;
         };
         /**
@@ -5448,7 +5766,10 @@ export interface components {
             advice: string;
             /** @description The code of the problem for scripts, such as `clock`. */
             kind: string;
-            /** @description Absent if the problem is one of the whole cluster. */
+            /**
+             * Format: int64
+             * @description Absent if the problem is one of the whole cluster.
+             */
             node?: number;
             problem: string;
         };
@@ -5488,6 +5809,8 @@ export interface components {
         };
         /** @description A message as it was when it was forwarded. */
         ForwardedMessage: {
+            /** @description The name of the assistant that wrote the message for its sender. */
+            assistant?: string;
             /** @description Only those that say how to show the text, such as `format`. */
             attributes?: components["schemas"]["Attributes"];
             /** @description To download one, name the forward in the query parameters `room` and `seq`. */
@@ -5495,6 +5818,7 @@ export interface components {
             /** @description Like `seq` and `thread`, it is present only if the caller may read the message in its own room. */
             room?: string;
             sender: string;
+            /** Format: int64 */
             sender_id: number;
             sent_at: components["schemas"]["Time"];
             seq?: components["schemas"]["MessageSeq"];
@@ -5519,22 +5843,35 @@ export interface components {
         GivenTime: string;
         /** @description A consumer group, with its settings and its progress. */
         Group: {
+            /** Format: int64 */
             acked: number;
             attempts_max: components["schemas"]["AttemptsMax"];
-            /** @description How far processing is behind: the number of store revisions after `position`. */
+            /**
+             * Format: int64
+             * @description How far processing is behind: the number of store revisions after `position`.
+             */
             behind: number;
-            /** @description The number of stored dead letters (changes whose delivery failed too often). */
+            /**
+             * Format: int64
+             * @description The number of stored dead letters (changes whose delivery failed too often).
+             */
             dead: number;
+            /** Format: int64 */
             delivered: number;
-            /** @description The number of dead letters that were discarded, usually because there were too many. */
+            /**
+             * Format: int64
+             * @description The number of dead letters that were discarded, usually because there were too many.
+             */
             dropped: number;
             events?: string[];
             group: components["schemas"]["Name"];
             /** @description The most recent range of changes that expired before they could be delivered. */
             lost?: components["schemas"]["Lost"];
+            /** Format: int64 */
             pending: number;
             /** @description The position up to which all changes have been processed. */
             position: components["schemas"]["Position"];
+            /** Format: int64 */
             redelivered: number;
             rev: components["schemas"]["Rev"];
             room?: components["schemas"]["Name"];
@@ -5544,7 +5881,11 @@ export interface components {
             consumers: components["schemas"]["Group"][];
             next_cursor?: string;
         };
+        HandOverTicket: {
+            ticket: string;
+        };
         /**
+         * Format: int32
          * @description Milliseconds after which an election candidate or a service instance is removed, unless the request is repeated as a heartbeat.
          * @example 10000
          */
@@ -5552,6 +5893,7 @@ export interface components {
         /** @description A lock that the caller holds. */
         HeldLock: {
             /**
+             * Format: int64
              * @description The time until the lock expires. Count it from just before you sent the request. If 0, the lock may already be
              *     lost.
              */
@@ -5559,37 +5901,61 @@ export interface components {
             lock: string;
             mode: components["schemas"]["LockMode"];
             owner: string;
-            /** @description The fencing token, which increases with every grant. */
+            /**
+             * Format: int64
+             * @description The fencing token, which increases with every grant.
+             */
             token: number;
         };
         /** @description The first frame that a node sends on a connection. */
         Hello: {
-            /** @description The maximum size of a frame in bytes. */
+            /**
+             * Format: int64
+             * @description The maximum size of a frame in bytes.
+             */
             frame_bytes_max: number;
             /**
+             * Format: int64
              * @description The maximum number of requests in flight on this socket. At the limit, the node stops reading until it has
              *     answered one.
              */
             in_flight_max: number;
-            /** @description The id of the leader, if this node knows it. */
+            /**
+             * Format: int64
+             * @description The id of the leader, if this node knows it.
+             */
             leader?: number;
+            /** Format: int64 */
             node: number;
             /**
+             * Format: int64
              * @description The time in milliseconds without any frame from the client after which the node sends a ping. The node closes
              *     the socket if the client stays silent for another such interval.
              */
             ping_interval_ms: number;
+            /** Format: int64 */
             term: number;
         };
         /** @description An outgoing hook, with its settings and its progress. */
         Hook: {
+            /** Format: int64 */
             acked: number;
-            /** @description How far processing is behind: the number of store revisions after `position`. */
+            /**
+             * Format: int64
+             * @description How far processing is behind: the number of store revisions after `position`.
+             */
             behind: number;
-            /** @description The number of stored dead letters (changes whose delivery failed too often). */
+            /**
+             * Format: int64
+             * @description The number of stored dead letters (changes whose delivery failed too often).
+             */
             dead: number;
+            /** Format: int64 */
             delivered: number;
-            /** @description The number of dead letters that were discarded, usually because there were too many. */
+            /**
+             * Format: int64
+             * @description The number of dead letters that were discarded, usually because there were too many.
+             */
             dropped: number;
             events?: string[];
             hook: components["schemas"]["Name"];
@@ -5597,15 +5963,18 @@ export interface components {
             lost?: components["schemas"]["Lost"];
             /** @description The reason why the hook is paused, if it is. `PUT` resumes it. */
             paused?: string;
+            /** Format: int64 */
             pending: number;
             /** @description The position up to which all changes have been processed. */
             position: components["schemas"]["Position"];
+            /** Format: int64 */
             redelivered: number;
             rev: components["schemas"]["Rev"];
             room?: components["schemas"]["Name"];
             url: string;
         };
         HookDelivery: {
+            /** Format: int64 */
             attempts: number;
             event: string;
             /** @description The delivery's id, which is the position of its change in the change feed. */
@@ -5642,13 +6011,24 @@ export interface components {
         HookUrl: string;
         /** @description A hook and its signing secret, as returned by `PUT`. */
         HookWithSecret: {
+            /** Format: int64 */
             acked: number;
-            /** @description How far processing is behind: the number of store revisions after `position`. */
+            /**
+             * Format: int64
+             * @description How far processing is behind: the number of store revisions after `position`.
+             */
             behind: number;
-            /** @description The number of stored dead letters (changes whose delivery failed too often). */
+            /**
+             * Format: int64
+             * @description The number of stored dead letters (changes whose delivery failed too often).
+             */
             dead: number;
+            /** Format: int64 */
             delivered: number;
-            /** @description The number of dead letters that were discarded, usually because there were too many. */
+            /**
+             * Format: int64
+             * @description The number of dead letters that were discarded, usually because there were too many.
+             */
             dropped: number;
             events?: string[];
             hook: components["schemas"]["Name"];
@@ -5656,9 +6036,11 @@ export interface components {
             lost?: components["schemas"]["Lost"];
             /** @description The reason why the hook is paused, if it is. `PUT` resumes it. */
             paused?: string;
+            /** Format: int64 */
             pending: number;
             /** @description The position up to which all changes have been processed. */
             position: components["schemas"]["Position"];
+            /** Format: int64 */
             redelivered: number;
             rev: components["schemas"]["Rev"];
             room?: components["schemas"]["Name"];
@@ -5758,13 +6140,17 @@ export interface components {
             created_at: components["schemas"]["Time"];
             /** @description The e-mail address to which the link was sent. */
             email?: string;
+            /** Format: int64 */
             expires_in_ms: number;
+            /** Format: int64 */
             id: number;
             /** @description What has become of the latest mail with this link. */
             mail?: components["schemas"]["MailOutcome"];
             role: components["schemas"]["InviteRole"];
             rooms: string[];
+            /** Format: int64 */
             uses: number;
+            /** Format: int64 */
             uses_max?: number;
         };
         InviteLinkList: {
@@ -5804,6 +6190,7 @@ export interface components {
              *     signed-in user can still accept the link.
              */
             has_account: boolean;
+            /** Format: int64 */
             password_chars_min: number;
             role: components["schemas"]["InviteRole"];
             rooms: string[];
@@ -5865,8 +6252,12 @@ export interface components {
         /** @description The details of an API key, without its secret token. */
         KeyInfo: {
             created_at: components["schemas"]["Time"];
-            /** @description Absent if the key does not expire. */
+            /**
+             * Format: int64
+             * @description Absent if the key does not expire.
+             */
             expires_in_ms?: number;
+            /** Format: int64 */
             key: number;
             name: string;
             /** @description When a request with the key last succeeded. It may be ten minutes behind. */
@@ -5896,25 +6287,38 @@ export interface components {
             /** @description Only a message's first link gets a preview. */
             previews: components["schemas"]["LinkPreview"][];
         };
+        ListedNode: {
+            /** Format: int64 */
+            id: number;
+            /** @description Whether the node is still waiting for its vote. */
+            joining: boolean;
+            url: string;
+        };
         /** @description The holders and waiters of a lock. */
         Lock: {
             /** @description The most recent forced release of the lock. */
             broken?: components["schemas"]["LockBroken"];
             /**
+             * Format: int64
              * @description The total number of holders, including those not listed in `holders`.
              * @default 0
              */
             holder_count: number;
             /** @description The exclusive holder, or the first 100 shared holders. */
             holders: components["schemas"]["LockHolder"][];
+            /** Format: int64 */
             last_token: number;
             lock: string;
             /** @description The mode in which the lock is held, or `exclusive` if it is free. */
             mode: components["schemas"]["LockMode"];
             /** @description The first 100 waiters, in the order in which they will get the lock. */
             queue: components["schemas"]["LockWaiter"][];
+            /** Format: int64 */
             rev: number;
-            /** @description The total number of waiters, including those not listed in `queue`. */
+            /**
+             * Format: int64
+             * @description The total number of waiters, including those not listed in `queue`.
+             */
             waiters: number;
         };
         /** @description A record of who forcibly released a lock, and why. */
@@ -5941,8 +6345,10 @@ export interface components {
         };
         LockHolder: {
             data?: components["schemas"]["LockData"];
+            /** Format: int64 */
             expires_in_ms: number;
             owner: string;
+            /** Format: int64 */
             token: number;
         };
         LockList: {
@@ -5967,11 +6373,13 @@ export interface components {
          */
         LockOwner: string;
         /**
+         * Format: int32
          * @description Milliseconds for which a lock is held without a renewal, counted from the grant.
          * @example 10000
          */
         LockTtl: number;
         /**
+         * Format: int32
          * @description Milliseconds to wait for a lock. With 0, the request does not wait.
          * @default 0
          * @example 30000
@@ -5981,6 +6389,7 @@ export interface components {
             /** @default exclusive */
             mode: components["schemas"]["LockMode"];
             owner: string;
+            /** Format: int64 */
             waiting_ms: number;
         };
         /** @description A range of changes that expired from the store before they were delivered. */
@@ -6027,9 +6436,11 @@ export interface components {
         MailServer: {
             base_url: string;
             certificate?: string;
+            /** Format: int64 */
             digest_after_ms: number;
             host: string;
             oauth?: components["schemas"]["MailOauth"];
+            /** Format: int32 */
             port: number;
             security: string;
             sender: string;
@@ -6042,7 +6453,10 @@ export interface components {
             pause?: components["schemas"]["MailPause"];
             /** @description Absent if the cluster sends no e-mail. */
             server?: components["schemas"]["MailServer"];
-            /** @description The number of mails that wait to be sent. */
+            /**
+             * Format: int64
+             * @description The number of mails that wait to be sent.
+             */
             unsent: number;
         };
         MailSupport: {
@@ -6066,14 +6480,20 @@ export interface components {
             last_used_at: components["schemas"]["Time"];
             /** @description What the app calls itself. Nobody has checked it. */
             name?: string;
-            /** @description The session's number. */
+            /**
+             * Format: int64
+             * @description The session's number.
+             */
             session: number;
             user: components["schemas"]["Name"];
         };
         MatrixStatus: {
             /** @description Whether the answering node runs with `--auth on`. Otherwise it serves no Matrix clients. */
             auth: boolean;
-            /** @description The id of the room that is being prepared. */
+            /**
+             * Format: int64
+             * @description The id of the room that is being prepared.
+             */
             preparing_room?: number;
             /** @description Whether Matrix clients are served. It is false while the existing rooms are prepared. */
             ready: boolean;
@@ -6084,10 +6504,16 @@ export interface components {
         Me: {
             /** @description True if the user is a guest, and so has the rights that the policy gives to guests. Absent otherwise. */
             guest?: boolean;
-            /** @description The user's id, or 0 for root. */
+            /**
+             * Format: int64
+             * @description The user's id, or 0 for root.
+             */
             id: number;
             role: components["schemas"]["UserRole"];
-            /** @description The id of the session that made the request. */
+            /**
+             * Format: int64
+             * @description The id of the session that made the request.
+             */
             session?: number;
             /** @description The user's name, or `root` for the built-in administrator, whose role is `admin`. */
             user: string;
@@ -6176,7 +6602,10 @@ export interface components {
             mention_ids: number[];
             /** @description The names of up to 50 members, to copy into the `mentions` of a message. */
             mentions: string[];
-            /** @description The number of matching members who fit into neither `mentions` nor `mention_ids`. */
+            /**
+             * Format: int64
+             * @description The number of matching members who fit into neither `mentions` nor `mention_ids`.
+             */
             omitted: number;
             /** @description The names that match no group and no member. `ANN` is also unknown if it could mean both `Ann` and `ann`. */
             unknown: string[];
@@ -6189,9 +6618,16 @@ export interface components {
          */
         Mentions: string[] | "room";
         Message: {
+            /**
+             * @description The name of the assistant that wrote the message for its sender. Only the server sets this field. The assistant
+             *     chose the name, so show it beside the sender's, and never in its place.
+             */
+            assistant?: string;
             attributes?: components["schemas"]["Attributes"];
+            buttons?: components["schemas"]["Button"][];
             client_id?: components["schemas"]["ClientId"];
             /**
+             * Format: int64
              * @description A running total of the room's messages that can count as unread, up to and including this one. The total leaves
              *     out imported messages, `system` messages and replies in threads. Absent if 0.
              */
@@ -6200,16 +6636,27 @@ export interface components {
             files?: components["schemas"]["File"][];
             /** @description Whether the message shows another one, which `GET /v1/rooms/{room}/messages/{seq}/forwarded` returns. */
             forward?: boolean;
+            /**
+             * @description The sanitised HTML of a Matrix client, to show in place of the text unless it is empty. It is empty if only an
+             *     app has set the attribute `matrix_html`.
+             */
+            html?: string;
             /** @description Whether a streaming message ended because nothing was appended for a minute. */
             interrupted?: boolean;
             kind: components["schemas"]["Kind"];
             mentions?: components["schemas"]["Mentions"];
+            /**
+             * Format: int64
+             * @description The revision that added the preview of the message's link. Absent if there is no preview.
+             */
+            preview_rev?: number;
             redacted_at?: components["schemas"]["Time"];
             reply_to?: components["schemas"]["MessageSeq"];
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
             sender: components["schemas"]["Name"];
             /**
+             * Format: int64
              * @description The sender's user id, which survives renames; 0 for root. It can be absent while the cluster still has nodes of
              *     an older release.
              */
@@ -6247,6 +6694,8 @@ export interface components {
              *     all of them.
              */
             attributes?: components["schemas"]["Attributes"] | null;
+            /** @description All buttons that the message is to have. An empty list removes them. */
+            buttons?: components["schemas"]["Button"][];
             /** @description The ids of all files that the message is to have. */
             files?: components["schemas"]["FileId"][];
             /** @description An empty list removes the mentions. */
@@ -6274,22 +6723,35 @@ export interface components {
         MessageRevision: {
             /** @description The time of the send or edit that wrote this text. */
             at: string;
-            /** @description The store revision at which this text was written. */
+            /**
+             * Format: int64
+             * @description The store revision at which this text was written.
+             */
             rev: number;
             text: string;
         };
         /**
+         * Format: int64
          * @description The sequence number of a message in its room, starting at 1.
          * @example 3
          */
         MessageSeq: number;
         /** @description The delivery and read status of a message. */
         MessageStatus: {
-            /** @description The number of those members who have received the message on a device. */
+            /**
+             * Format: int64
+             * @description The number of those members who have received the message on a device.
+             */
             delivered: number;
-            /** @description The number of members other than the sender. */
+            /**
+             * Format: int64
+             * @description The number of members other than the sender.
+             */
             members: number;
-            /** @description The number of those members who have read the message. */
+            /**
+             * Format: int64
+             * @description The number of those members who have read the message.
+             */
             read: number;
             /** @description `read` or `delivered` once that is true for all other members. Otherwise, or if there are none, `committed`. */
             status: string;
@@ -6305,6 +6767,7 @@ export interface components {
             reason?: components["schemas"]["BusReason"];
         };
         /**
+         * Format: int32
          * @description Milliseconds to wait after a `nack` (negative acknowledgement) before the changes of the same room are delivered again.
          * @default 0
          * @example 1000
@@ -6377,9 +6840,13 @@ export interface components {
             waived: boolean;
         };
         NewBackupSchedule: {
-            /** @description The time between two bases, which are copies of the whole state. */
+            /**
+             * Format: int64
+             * @description The time between two bases, which are copies of the whole state.
+             */
             every_ms: number;
             /**
+             * Format: int64
              * @description How long a base and the log after it are kept: at least twice `every_ms`, and at most 3660 days. The last base
              *     that passed a trial restore, and all later ones, are kept even if they are older.
              */
@@ -6413,7 +6880,10 @@ export interface components {
             on_failure: components["schemas"]["OnFailure"];
             /** @description The only room to check. If absent, all rooms are checked. */
             room?: components["schemas"]["Name"];
-            /** @description How long a send waits for the check, at most 3000. The default is 1000. */
+            /**
+             * Format: int32
+             * @description How long a send waits for the check, at most 3000. The default is 1000.
+             */
             timeout_ms?: number;
             url: components["schemas"]["HookUrl"];
         };
@@ -6438,6 +6908,10 @@ export interface components {
             /** @description A message that the caller may read without an admin's rights. */
             original: components["schemas"]["MessagePlace"];
         };
+        NewHandOver: {
+            /** @description What the page takes along. The node does not read it. */
+            content: string;
+        };
         /**
          * @description An identity to link to a user. Users prove it with a JSON Web Token; admins may give the issuer and subject
          *     directly.
@@ -6454,7 +6928,10 @@ export interface components {
             rooms?: components["schemas"]["Name"][];
             /** @description The link's lifetime. Seven days if absent. */
             ttl_ms?: components["schemas"]["SessionTtl"];
-            /** @description How many people can use the link. Any number if absent. */
+            /**
+             * Format: int64
+             * @description How many people can use the link. Any number if absent.
+             */
             uses_max?: number;
         };
         NewInvitePolicy: {
@@ -6469,6 +6946,7 @@ export interface components {
             ttl_ms?: components["schemas"]["SessionTtl"];
         };
         NewLeader: {
+            /** Format: int64 */
             leader: number;
         };
         /**
@@ -6495,7 +6973,10 @@ export interface components {
             base_url: string;
             /** @description The server's self-signed certificate, or that of its authority, in PEM. Needs cluster version 7. */
             certificate?: string;
-            /** @description How long a message stays unread before it causes a digest: 15 minutes by default, a day at most. 0 turns digests off. */
+            /**
+             * Format: int32
+             * @description How long a message stays unread before it causes a digest: 15 minutes by default, a day at most. 0 turns digests off.
+             */
             digest_after_ms?: number;
             /**
              * Format: quorate-host
@@ -6510,7 +6991,10 @@ export interface components {
              * @description Required with `user`, unless there is `oauth`. It is never shown again.
              */
             password?: string;
-            /** @description Defaults to 587 for `starttls`, 465 for `tls` and 25 for `none`. */
+            /**
+             * Format: int32
+             * @description Defaults to 587 for `starttls`, 465 for `tls` and 25 for `none`.
+             */
             port?: number;
             /**
              * @description `starttls` (the default), `tls` or `none`.
@@ -6543,6 +7027,11 @@ export interface components {
          */
         NewMessage: {
             attributes?: components["schemas"]["Attributes"];
+            /**
+             * @description Buttons and lists to show below the message. A message cannot have them while it starts streaming, nor in a
+             *     batch, a forward or a schedule. An edit can add them.
+             */
+            buttons?: components["schemas"]["Button"][];
             client_id?: components["schemas"]["ClientId"];
             /** @description The ids of the files to attach. The sender must be allowed to read them. */
             files?: components["schemas"]["FileId"][];
@@ -6588,6 +7077,11 @@ export interface components {
             /** @description A status text, such as `in a meeting`. */
             status?: components["schemas"]["DisplayName"];
         };
+        NewPress: {
+            button: components["schemas"]["ButtonId"];
+            /** @description The chosen option. It is required for a list, and refused for any other button. */
+            option?: components["schemas"]["ButtonId"];
+        };
         NewPreviewSettings: {
             /** @description With `false`, existing previews stay. */
             enabled: boolean;
@@ -6612,7 +7106,10 @@ export interface components {
             after?: components["schemas"]["Seq"];
             before?: components["schemas"]["Seq"];
             sender?: components["schemas"]["Name"];
-            /** @description The sender's user id, which also works for a deleted user. */
+            /**
+             * Format: int64
+             * @description The sender's user id, which also works for a deleted user.
+             */
             sender_id?: number;
         };
         NewReminder: {
@@ -6628,7 +7125,10 @@ export interface components {
             owner?: components["schemas"]["Name"];
             /** @description Whether the caller takes over what others would lose. Required if the user has dependents. */
             take_over?: boolean;
-            /** @description The user's id. With it, the request is safe to repeat, also after the name has passed to somebody else. */
+            /**
+             * Format: int64
+             * @description The user's id. With it, the request is safe to repeat, also after the name has passed to somebody else.
+             */
             user_id?: number;
         };
         NewReport: {
@@ -6693,6 +7193,7 @@ export interface components {
         };
         NewUndo: {
             /**
+             * Format: int64
              * @description How long a deletion can be undone. This also applies to earlier deletions that are not final yet. With 0,
              *     deletions are final at once.
              */
@@ -6718,8 +7219,12 @@ export interface components {
         NodeErasure: {
             /** @description What the node is doing, or what is wrong. Absent if it is done. */
             detail?: string;
-            /** @description The revision of the latest erasure request that the node has carried out. Absent if the node is unreachable. */
+            /**
+             * Format: int64
+             * @description The revision of the latest erasure request that the node has carried out. Absent if the node is unreachable.
+             */
             finished?: number;
+            /** Format: int64 */
             id: number;
             /** @description `done`, `working`, `blocked` or `unreachable`. */
             state: string;
@@ -6733,13 +7238,27 @@ export interface components {
             error?: string;
             /** @description The hash of the node's state, as 32 hexadecimal digits. */
             hash?: string;
+            /** Format: int64 */
             id: number;
         };
         /**
+         * Format: int64
          * @description A node's id.
          * @example 4
          */
         NodeId: number;
+        /** @description The URLs at which clients reach the cluster's nodes. */
+        NodeList: {
+            cluster_id: string;
+            /** @description Whether the responding node is ready. If it is not, its list may be outdated, so ask another node. */
+            current: boolean;
+            /** @description Empty if the cluster was set up with a domain, unless the request went to a node's own URL. */
+            nodes: components["schemas"]["ListedNode"][];
+            /** @description Whether the request had the headers that a proxy adds. */
+            proxied: boolean;
+            /** @description The value of the header `X-Quorate-Node-List` for this list. */
+            tag: string;
+        };
         /** @description An empty JSON object. */
         Nothing: Record<string, never>;
         /**
@@ -6820,6 +7339,7 @@ export interface components {
         /** @description A passkey or a security key. */
         Passkey: {
             created_at: components["schemas"]["Time"];
+            /** Format: int64 */
             id: number;
             name: string;
             used_at?: components["schemas"]["Time"];
@@ -6927,12 +7447,16 @@ export interface components {
              */
             issuer_passwords: boolean;
             /**
+             * Format: int64
              * @description For how many seconds a sign-in through an issuer shows that the person still belongs there. After that, e-mails
              *     have no texts, and under `strict_grants` the person's hooks, links, keys and scheduled messages rest. If it is
              *     absent, only the texts of e-mails end, after 7 days.
              */
             login_vouches_s?: number;
-            /** @description The minimum length of a new password, in characters. */
+            /**
+             * Format: int64
+             * @description The minimum length of a new password, in characters.
+             */
             password_chars_min: number;
             /**
              * @description The preset that matches this policy in `users`, `guests`, `password_chars_min`, `confirm_password` and
@@ -6978,8 +7502,12 @@ export interface components {
             /** @description Changes to the rights of guests. `rooms_per_day` can only be 0, because guests own no rooms. */
             guests?: components["schemas"]["RightsPatch"];
             issuer_passwords?: boolean;
-            /** @description Null removes the limit. */
+            /**
+             * Format: int32
+             * @description Null removes the limit.
+             */
             login_vouches_s?: number | null;
+            /** Format: int32 */
             password_chars_min?: number;
             /**
              * @description Resets the rights of users and guests, and the rules for passwords, to the values of this preset. The other
@@ -6994,6 +7522,7 @@ export interface components {
             users?: components["schemas"]["RightsPatch"];
         };
         /**
+         * Format: int32
          * @description Milliseconds to wait if no change is available yet.
          * @default 0
          * @example 0
@@ -7032,6 +7561,23 @@ export interface components {
          * @enum {string}
          */
         Preset: "team" | "community";
+        /** @description A user has pressed a button of a message. Only the message's author, admins and services get this event. */
+        Press: {
+            button: components["schemas"]["ButtonId"];
+            /** @description The message's `rev` at the time of the press. An edit with this `If-Match` answers only the first press. */
+            message_rev: components["schemas"]["Rev"];
+            /** @description The chosen option, if the button is a list. */
+            option?: components["schemas"]["ButtonId"];
+            pressed_at: components["schemas"]["Time"];
+            /** @description Identifies the press. It is the same in each delivery. */
+            rev: components["schemas"]["Rev"];
+            room: components["schemas"]["Name"];
+            seq: components["schemas"]["MessageSeq"];
+            /** @description The present name of the user who pressed. */
+            user: components["schemas"]["Name"];
+            /** Format: int64 */
+            user_id: number;
+        };
         PreviewSettings: {
             /** @description Whether the links of new messages get previews. */
             enabled: boolean;
@@ -7058,6 +7604,8 @@ export interface components {
             queue?: components["schemas"]["LockWaiter"][];
             request_id: string;
             retryable: boolean;
+            search?: components["schemas"]["SearchProblem"];
+            /** Format: int32 */
             status: number;
             title: string;
             type: string;
@@ -7216,13 +7764,17 @@ export interface components {
         };
         /** @description A reaction to a message, and the number of users who reacted with it. */
         Reaction: {
+            /** Format: int64 */
             count: number;
             key: components["schemas"]["ReactionKey"];
             /** @description Whether the caller is one of those users. */
             mine: boolean;
         };
         ReactionEvent: {
-            /** @description The number of users who currently have this reaction. */
+            /**
+             * Format: int64
+             * @description The number of users who currently have this reaction.
+             */
             count: number;
             key: string;
             /** @description `true` if the user removed the reaction. */
@@ -7249,12 +7801,16 @@ export interface components {
         Reactor: {
             keys: string[];
             user: components["schemas"]["Name"];
-            /** @description The user's id. Absent in the responses of older nodes. */
+            /**
+             * Format: int64
+             * @description The user's id. Absent in the responses of older nodes.
+             */
             user_id?: number;
         };
         /** @description The caller's unread counts have changed, for example after reading on another device. */
         ReadEvent: {
             /**
+             * Format: int64
              * @description The number of messages that were edited to mention the caller after the caller had read them. The caller's next
              *     read receipt resets this count.
              */
@@ -7267,14 +7823,18 @@ export interface components {
             level?: components["schemas"]["NotificationLevel"];
             /** @description If the caller has marked the room as unread, the seq of the first message to read again. */
             marked_unread?: components["schemas"]["MessageSeq"];
+            /** Format: int64 */
             mentions: number;
             /** @description Whether the caller has turned off notifications for this room. */
             muted: boolean;
             read: components["schemas"]["Seq"];
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
+            /** Format: int64 */
             thread_mentions: number;
+            /** Format: int64 */
             thread_unread: number;
+            /** Format: int64 */
             unread: number;
         };
         /** @description The message numbers up to which the caller has received and read a room's messages. */
@@ -7310,6 +7870,7 @@ export interface components {
         RecentMail: {
             /** @description The recipient. It is known until the mail's link or invitation ends. */
             email?: string;
+            /** Format: int64 */
             id: number;
             outcome: components["schemas"]["MailOutcome"];
             /** @description `invitation`, `reset`, `confirmation`, `address_changed` or `digest`. */
@@ -7325,7 +7886,10 @@ export interface components {
         RecipientEntry: {
             /** @description The address to invite. */
             email?: string;
-            /** @description Counted from 1. */
+            /**
+             * Format: int64
+             * @description Counted from 1.
+             */
             line: number;
             /** @description What stands beside the address. It may be empty. */
             name: string;
@@ -7349,7 +7913,10 @@ export interface components {
         };
         Record: {
             collection: components["schemas"]["Name"];
-            /** @description The time until the record expires. Absent if it has no ttl, and in the change feed. */
+            /**
+             * Format: int64
+             * @description The time until the record expires. Absent if it has no ttl, and in the change feed.
+             */
             expires_in_ms?: number;
             key: components["schemas"]["RecordKey"];
             rev: components["schemas"]["Rev"];
@@ -7374,6 +7941,7 @@ export interface components {
             records: components["schemas"]["Record"][];
         };
         /**
+         * Format: int64
          * @description Milliseconds after which a record is deleted: up to a year.
          * @example 60000
          */
@@ -7385,10 +7953,12 @@ export interface components {
         /** @description The `redact` event of a stream. */
         Redacted: {
             redacted_at?: string;
+            /** Format: int64 */
             rev: number;
             room: string;
             /** @description The name that replaces the sender's, if the sender was erased. */
             sender?: string;
+            /** Format: int64 */
             seq: number;
         };
         /** @description The progress of redacting one user's messages in a room. */
@@ -7396,10 +7966,14 @@ export interface components {
             at: components["schemas"]["Time"];
             by: string;
             done: boolean;
-            /** @description The number of messages redacted so far. */
+            /**
+             * Format: int64
+             * @description The number of messages redacted so far.
+             */
             redacted: number;
             /** @description The sender's name. Absent for root, a deleted user, or one whom the policy hides from the caller. */
             sender?: components["schemas"]["Name"];
+            /** Format: int64 */
             sender_id: number;
         };
         RedactionsList: {
@@ -7433,6 +8007,7 @@ export interface components {
             left: components["schemas"]["Access"][];
             /** @description Whether the removal has stopped before the end, to answer in time. Then repeat it, with `user_id`. */
             more?: boolean;
+            /** Format: int64 */
             user_id: number;
         };
         RenewLock: {
@@ -7456,7 +8031,10 @@ export interface components {
             /** @description The message in its current state. Absent if it no longer exists. */
             message?: components["schemas"]["Message"];
             reason: string;
-            /** @description The report's id. */
+            /**
+             * Format: int64
+             * @description The report's id.
+             */
             report: number;
             room: components["schemas"]["Name"];
             seq: components["schemas"]["MessageSeq"];
@@ -7471,8 +8049,12 @@ export interface components {
             positions?: components["schemas"]["Position"][];
         };
         Requeued: {
-            /** @description The number of dead letters that remain. */
+            /**
+             * Format: int64
+             * @description The number of dead letters that remain.
+             */
             left: number;
+            /** Format: int64 */
             requeued: number;
         };
         ResetRecipient: {
@@ -7483,21 +8065,47 @@ export interface components {
              */
             email: string;
         };
+        /** @description What a forward showed in a backup. */
+        RestoredForward: {
+            /** @description The fingerprints of the comment, and of each text and file that the forward may show. They come from the backup. */
+            known: string[];
+            /** @description Without it, the forward says that its original is gone. */
+            original?: components["schemas"]["MessagePlace"];
+            /**
+             * Format: int64
+             * @description If the original was edited after the forward, it shows its first earlier text from this revision on.
+             * @default 0
+             */
+            text_rev: number;
+        };
         /** @description The limits on a room's history. Messages beyond either limit are deleted after a delay. */
         Retention: {
-            /** @description The maximum age of messages, at least an hour. */
+            /**
+             * Format: int64
+             * @description The maximum age of messages, at least an hour.
+             */
             age_ms?: number;
-            /** @description The number of newest messages to keep. */
+            /**
+             * Format: int64
+             * @description The number of newest messages to keep.
+             */
             messages?: number;
         };
         /** @description A change to a room's retention. Omitted fields are unchanged. */
         RetentionPatch: {
-            /** @description The age after which messages are deleted. At least one hour. */
+            /**
+             * Format: int64
+             * @description The age after which messages are deleted. At least one hour.
+             */
             age_ms?: number | null;
-            /** @description The number of newest messages to keep. */
+            /**
+             * Format: int64
+             * @description The number of newest messages to keep.
+             */
             messages?: number | null;
         };
         /**
+         * Format: int64
          * @description A revision: the number of a change, counted over the whole store.
          * @example 42
          */
@@ -7511,18 +8119,26 @@ export interface components {
         Rights: {
             /** @description Whether they may add other users to a room directly. If not, those users get an invitation instead. */
             add_members: boolean;
-            /** @description The limit on the bytes of messages, edits, reactions, reports and uploaded files. */
+            /**
+             * Format: int64
+             * @description The limit on the bytes of messages, edits, reactions, reports and uploaded files.
+             */
             bytes_per_day?: number;
             /** @description Whether they may delete a direct room, or limit its retention, for both members. */
             delete_direct_rooms: boolean;
+            /** Format: int64 */
             direct_rooms_per_day?: number;
             find_users: components["schemas"]["UserSearch"];
+            /** Format: int64 */
             invitations_per_day?: number;
             /** @description Whether they may use locks and elections. */
             locks: boolean;
             /** @description Whether they may choose a reserved name, or one that looks like another user's. */
             look_alike_names: boolean;
-            /** @description The limit on messages, edits, reactions, reports, pins, and changes of rooms and profiles. */
+            /**
+             * Format: int64
+             * @description The limit on messages, edits, reactions, reports, pins, and changes of rooms and profiles.
+             */
             messages_per_minute?: number;
             /** @description Whether their accounts may get a new password, second factor or key. */
             passwords: boolean;
@@ -7532,6 +8148,7 @@ export interface components {
             profile: boolean;
             /** @description Whether they may read and join public and open rooms without being added or invited. */
             public_rooms: boolean;
+            /** Format: int64 */
             rooms_per_day?: number;
             /** @description Whether they may send messages of the kind `system`. */
             system_messages: boolean;
@@ -7539,18 +8156,23 @@ export interface components {
         /** @description A change of rights. Omitted fields are unchanged, and null removes a limit. */
         RightsPatch: {
             add_members?: boolean;
+            /** Format: int64 */
             bytes_per_day?: number | null;
             delete_direct_rooms?: boolean;
+            /** Format: int64 */
             direct_rooms_per_day?: number | null;
             find_users?: components["schemas"]["UserSearch"];
+            /** Format: int64 */
             invitations_per_day?: number | null;
             locks?: boolean;
             look_alike_names?: boolean;
+            /** Format: int64 */
             messages_per_minute?: number | null;
             passwords?: boolean;
             photo_locations?: boolean;
             profile?: boolean;
             public_rooms?: boolean;
+            /** Format: int64 */
             rooms_per_day?: number | null;
             system_messages?: boolean;
         };
@@ -7575,6 +8197,7 @@ export interface components {
              *     client created uses Matrix's history visibility instead.
              */
             hide_history?: boolean;
+            /** Format: int64 */
             id: number;
             /** @description The rule for joining the room. If absent, a public room is `open` and others are `invite`. */
             join?: components["schemas"]["Join"];
@@ -7585,6 +8208,7 @@ export interface components {
              *     unlisted room in no list or search, and need its name.
              */
             listed?: boolean;
+            /** Format: int64 */
             member_count: number;
             /** @description What plain members may do besides writing. Absent if they may do none of it. */
             members_may?: components["schemas"]["MembersMay"];
@@ -7598,6 +8222,7 @@ export interface components {
              */
             send?: components["schemas"]["Senders"];
             /**
+             * Format: int64
              * @description The time that a user must wait between two messages. Owners, moderators, admins and services are exempt. Absent
              *     unless the room is in slow mode.
              */
@@ -7608,7 +8233,10 @@ export interface components {
             access: components["schemas"]["Access"][];
             /** @description Absent on the last page. */
             next_cursor?: string;
-            /** @description The number of hooks, consumer groups and checks that admins and services have made for all rooms. */
+            /**
+             * Format: int64
+             * @description The number of hooks, consumer groups and checks that admins and services have made for all rooms.
+             */
             readers_of_all_rooms: number;
         };
         RoomDeleted: {
@@ -7619,6 +8247,7 @@ export interface components {
         };
         RoomDeletion: {
             room: components["schemas"]["Name"];
+            /** Format: int64 */
             room_id: number;
         };
         /** @description The room's current state, or a notice that it was deleted. */
@@ -7675,6 +8304,7 @@ export interface components {
             retention?: components["schemas"]["RetentionPatch"] | null;
             send?: components["schemas"]["Senders"] | null;
             /**
+             * Format: int32
              * @description The time that a user must wait between two messages, at most a day. Owners, moderators, admins and services are
              *     exempt. 0 or null turns slow mode off.
              */
@@ -7699,7 +8329,10 @@ export interface components {
             /** @description The message in its current state. Absent if it no longer exists. */
             message?: components["schemas"]["Message"];
             reason: string;
-            /** @description The report's id. */
+            /**
+             * Format: int64
+             * @description The report's id.
+             */
             report: number;
             room: components["schemas"]["Name"];
             seq: components["schemas"]["MessageSeq"];
@@ -7742,6 +8375,20 @@ export interface components {
             next_cursor?: string;
             results: components["schemas"]["SearchResult"][];
         };
+        /** @description What is wrong with an operator of a search, so that a client can say it in its own language. */
+        SearchProblem: {
+            /** @description For `ambiguous`, some operators that the user may have meant. A shown name may follow in brackets. */
+            choices?: string[];
+            /** @description The operator without its colon, such as `from`. It is `-` for a negation. */
+            operator: string;
+            /**
+             * @description `unknown_person`, `unknown_room`, `no_direct_chat`, `ambiguous`, `bad_value`, `repeated`, `unsupported` or
+             *     `negation`. For any other value, show the error's `detail`.
+             */
+            reason: string;
+            /** @description What follows the operator, without quotes and without a leading `@` or `#`. It may be empty. */
+            value: string;
+        };
         SearchResult: {
             /**
              * @description Up to 200 characters around the first match, with `…` where the text was cut. A search without words gives the
@@ -7777,6 +8424,7 @@ export interface components {
             seqs: components["schemas"]["Seq"][];
         };
         /**
+         * Format: int64
          * @description A message's sequence number in its room: 1, 2, 3 … without gaps. 0 means no message.
          * @example 17
          */
@@ -7796,7 +8444,9 @@ export interface components {
             services: components["schemas"]["ServiceSummary"][];
         };
         ServiceSummary: {
+            /** Format: int64 */
             healthy: number;
+            /** Format: int64 */
             instances: number;
             service: components["schemas"]["Name"];
         };
@@ -7804,6 +8454,7 @@ export interface components {
         Session: {
             expires_at: string;
             /**
+             * Format: int64
              * @description The session's id. Use it to end this session from another one. Absent in the response to extending a session,
              *     and in the responses of older nodes.
              */
@@ -7824,13 +8475,16 @@ export interface components {
             /** @description Whether this is the session that made the request. */
             current: boolean;
             device?: components["schemas"]["Device"];
+            /** Format: int64 */
             expires_in_ms: number;
+            /** Format: int64 */
             session: number;
         };
         SessionList: {
             sessions: components["schemas"]["SessionInfo"][];
         };
         /**
+         * Format: int64
          * @description The lifetime of a session in milliseconds, from one second to 366 days.
          * @example 3600000
          */
@@ -7851,6 +8505,7 @@ export interface components {
             unset?: string[];
         };
         SettingOverride: {
+            /** Format: int64 */
             node: number;
             /** @description Why the node does not use the stored value, if it has no value of its own. */
             reason?: string;
@@ -7899,7 +8554,10 @@ export interface components {
         };
         /** @description A request to skip the failing writes in an entry of the Raft log. */
         Skip: {
-            /** @description The index of the entry, as the nodes' `problem` names it. */
+            /**
+             * Format: int64
+             * @description The index of the entry, as the nodes' `problem` names it.
+             */
             entry: number;
         };
         /** @description A node's greeting, or its response to a request frame. */
@@ -7947,7 +8605,10 @@ export interface components {
         /** @description Appends to a streaming message, like `POST /v1/rooms/{room}/messages/{seq}/append`. */
         SocketAppend: {
             id: components["schemas"]["FrameId"];
-            /** @description The number of UTF-8 bytes of the message before `text`. */
+            /**
+             * Format: int32
+             * @description The number of UTF-8 bytes of the message before `text`.
+             */
             offset: number;
             room: components["schemas"]["Name"];
             seq: components["schemas"]["MessageSeq"];
@@ -7957,10 +8618,14 @@ export interface components {
         };
         /** @description The response to an `append`. */
         SocketAppended: {
-            /** @description The number of bytes that are stored on a majority of the nodes. */
+            /**
+             * Format: int64
+             * @description The number of bytes that are stored on a majority of the nodes.
+             */
             committed: number;
             id: string;
             /**
+             * Format: int64
              * @description The number of bytes that this node has accepted. It is the `offset` of the next append, and may be less than was
              *     sent.
              */
@@ -7994,6 +8659,11 @@ export interface components {
         /** @description Sends a message, like `POST /v1/rooms/{room}/messages`. */
         SocketPost: {
             attributes?: components["schemas"]["Attributes"];
+            /**
+             * @description Buttons and lists to show below the message. A message cannot have them while it starts streaming, nor in a
+             *     batch, a forward or a schedule. An edit can add them.
+             */
+            buttons?: components["schemas"]["Button"][];
             client_id?: components["schemas"]["ClientId"];
             /** @description The ids of the files to attach. The sender must be allowed to read them. */
             files?: components["schemas"]["FileId"][];
@@ -8018,7 +8688,10 @@ export interface components {
              *     `"room"`.
              */
             thread?: components["schemas"]["MessageSeq"];
-            /** @description The equivalent of the `Request-Timeout-Ms` header. */
+            /**
+             * Format: int32
+             * @description The equivalent of the `Request-Timeout-Ms` header.
+             */
             timeout_ms?: number;
             type: components["schemas"]["PostType"];
         };
@@ -8035,7 +8708,10 @@ export interface components {
             if_unencrypted?: boolean;
             messages: components["schemas"]["BatchMessage"][];
             room: components["schemas"]["Name"];
-            /** @description The equivalent of the `Request-Timeout-Ms` header. */
+            /**
+             * Format: int32
+             * @description The equivalent of the `Request-Timeout-Ms` header.
+             */
             timeout_ms?: number;
             type: components["schemas"]["PostsType"];
         };
@@ -8056,8 +8732,10 @@ export interface components {
             /** @description Whether the request took effect: `not_applied` or `unknown`. */
             outcome: string;
             request_id: string;
+            /** Format: int64 */
             retry_after_ms?: number;
             retryable: boolean;
+            /** Format: int32 */
             status: number;
             title: string;
             type: string;
@@ -8087,6 +8765,7 @@ export interface components {
              */
             direct?: boolean;
             /**
+             * Format: int64
              * @description The number of messages that were edited to mention the caller after the caller had read them. The caller's next
              *     read receipt resets this count.
              */
@@ -8106,6 +8785,7 @@ export interface components {
              *     client created uses Matrix's history visibility instead.
              */
             hide_history?: boolean;
+            /** Format: int64 */
             id: number;
             /** @description The rule for joining the room. If absent, a public room is `open` and others are `invite`. */
             join?: components["schemas"]["Join"];
@@ -8123,10 +8803,12 @@ export interface components {
             listed?: boolean;
             /** @description If the caller has marked the room as unread, the seq of the first message to read again. */
             marked_unread?: components["schemas"]["MessageSeq"];
+            /** Format: int64 */
             member_count: number;
             /** @description What plain members may do besides writing. Absent if they may do none of it. */
             members_may?: components["schemas"]["MembersMay"];
             /**
+             * Format: int64
              * @description The number of unread messages that mention the caller, counted up to 100.
              * @default 0
              */
@@ -8150,22 +8832,26 @@ export interface components {
              */
             send?: components["schemas"]["Senders"];
             /**
+             * Format: int64
              * @description The time that a user must wait between two messages. Owners, moderators, admins and services are exempt. Absent
              *     unless the room is in slow mode.
              */
             slow_ms?: number;
             /**
+             * Format: int64
              * @description The number of replies that mention the caller and are unread in their thread, counted up to 100.
              * @default 0
              */
             thread_mentions: number;
             /**
+             * Format: int64
              * @description The number of unread replies in the threads that the caller follows.
              * @default 0
              */
             thread_unread: number;
             title?: components["schemas"]["Title"];
             /**
+             * Format: int64
              * @description The number of unread messages.
              * @default 0
              */
@@ -8189,6 +8875,14 @@ export interface components {
             more: boolean;
             /** @description The position to pass to the next request. */
             position: string;
+        };
+        /** @description All fields are absent if the ticket is unknown, used or expired. */
+        TakenHandOver: {
+            content?: string;
+            /** @description The origin of the page that left the content. Absent unless that origin is or was a node's. */
+            origin?: string;
+            /** @description The user who left the content. */
+            user?: string;
         };
         /** @description What the page and mails show of the team. A field is absent until an admin sets it. */
         Team: {
@@ -8235,6 +8929,7 @@ export interface components {
             /** @description The seq of the last reply. */
             last_seq: components["schemas"]["Seq"];
             /**
+             * Format: int64
              * @description The number of replies after `read` that mention the caller, up to 100.
              * @default 0
              */
@@ -8246,7 +8941,9 @@ export interface components {
             message: components["schemas"]["Message"];
             /** @description The seq up to which the caller has read the thread, or 0 if they have read none of it. */
             read: components["schemas"]["Seq"];
+            /** Format: int64 */
             replies: number;
+            /** Format: int64 */
             unread: number;
         };
         ThreadList: {
@@ -8264,6 +8961,7 @@ export interface components {
             /** @description The seq of the last reply. */
             last_seq: components["schemas"]["Seq"];
             /**
+             * Format: int64
              * @description The number of replies after `read` that mention the caller, up to 100.
              * @default 0
              */
@@ -8277,7 +8975,9 @@ export interface components {
             next_cursor?: string;
             /** @description The seq up to which the caller has read the thread, or 0 if they have read none of it. */
             read: components["schemas"]["Seq"];
+            /** Format: int64 */
             replies: number;
+            /** Format: int64 */
             unread: number;
         };
         ThreadRead: {
@@ -8315,6 +9015,7 @@ export interface components {
          */
         Title: string;
         /**
+         * Format: int64
          * @description A fencing token: a number that increases each time a lock is acquired, and is never reset.
          * @example 17592186044458
          */
@@ -8370,6 +9071,7 @@ export interface components {
         /** @description The response that the operation would have received as a separate request. */
         TxnResult: {
             body?: components["schemas"]["AnyValue"];
+            /** Format: int32 */
             status: number;
         };
         Typing: {
@@ -8388,9 +9090,15 @@ export interface components {
         Undo: {
             /** @description Whether memberships or Matrix events of any room or user are still being restored or removed. */
             running: boolean;
-            /** @description How long a deletion can be undone. */
+            /**
+             * Format: int64
+             * @description How long a deletion can be undone.
+             */
             within_ms: number;
-            /** @description The largest allowed `within_ms`: half of the leader's `--erase-within`. */
+            /**
+             * Format: int64
+             * @description The largest allowed `within_ms`: half of the leader's `--erase-within`.
+             */
             within_ms_max: number;
         };
         UnreadMark: {
@@ -8413,6 +9121,7 @@ export interface components {
             email?: components["schemas"]["Email"];
             /** @description True if the user is a guest, and so has the rights that the policy gives to guests. Absent otherwise. */
             guest?: boolean;
+            /** Format: int64 */
             id: number;
             rev: components["schemas"]["Rev"];
             /** @default user */
@@ -8424,6 +9133,7 @@ export interface components {
         UserDeletion: {
             /** @description Always `true`. */
             deleted: boolean;
+            /** Format: int64 */
             user_id: number;
         };
         /**
@@ -8477,12 +9187,17 @@ export interface components {
         Verification: {
             /** @description Whether every node returned a hash and all hashes are equal. */
             agree: boolean;
-            /** @description The index of the log entry after which the states were hashed. */
+            /**
+             * Format: int64
+             * @description The index of the log entry after which the states were hashed.
+             */
             index: number;
             nodes: components["schemas"]["NodeHash"][];
+            /** Format: int64 */
             revision: number;
         };
         /**
+         * Format: int32
          * @description Milliseconds after which a delivery that was not acknowledged is delivered again.
          * @default 30000
          * @example 30000
@@ -8562,6 +9277,8 @@ export interface components {
         "path-app-of-unblockMatrixApp": components["schemas"]["Name"];
         /** @description The file's name, which differs between builds. */
         "path-asset": string;
+        /** @description The number of the connection. */
+        "path-assistant": number;
         /** @description The `backup` id returned when the backup was started. */
         "path-backup": components["schemas"]["Name"];
         /** @description The check's name, percent-encoded. */
@@ -8666,6 +9383,8 @@ export interface components {
         "path-service-of-putAppService": components["schemas"]["Name"];
         /** @description The session's number. */
         "path-session": number;
+        /** @description The ticket from `POST /v1/me/hand-over`. */
+        "path-ticket": string;
         /** @description The token from the unsubscribe link in a digest mail. */
         "path-token": components["schemas"]["UnsubscribeToken"];
         /** @description The secret part of the hook's URL. */
@@ -8748,7 +9467,7 @@ export interface components {
         "query-name-of-listEmoji": string[];
         /** @description The name of a member or of a group of users, or `here` for the members who are online. May be repeated. Letter case is ignored. In a room with more than 10,000 members, `here` does not work, and a member's name must have the right letter case. */
         "query-name-of-lookUpMentions": string[];
-        /** @description Read `from:`, `in:`, `has:`, `before:`, `after:` and `on:` in `q` as filters. `from:` and `in:` replace `sender` and `room`. A wrong one gives 422, with a `detail` for the person who typed it. */
+        /** @description Read `from:`, `in:`, `has:`, `before:`, `after:` and `on:` in `q` as filters. `from:` and `in:` replace `sender` and `room`. A wrong one gives 422, with a `detail` for the person who typed it, and the same as fields in `search`. */
         "query-operators": "true" | "false";
         /** @description The order of the results. `best` prefers short messages and messages that contain the words often. Without words, the order is always `newest`. */
         "query-order": "best" | "newest";
@@ -10410,6 +11129,29 @@ export interface operations {
             };
         };
     };
+    takeHandOver: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The ticket from `POST /v1/me/hand-over`. */
+                ticket: components["parameters"]["path-ticket"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TakenHandOver"];
+                };
+            };
+        };
+    };
     listHooks: {
         parameters: {
             query?: {
@@ -11408,6 +12150,53 @@ export interface operations {
             };
         };
     };
+    listAssistants: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects every write that was acknowledged before the request began. `local` reads the node's own state, which may be out of date. `local` works without a leader, unless the policy has `require_leader`. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["AssistantList"];
+                };
+            };
+        };
+    };
+    disconnectAssistant: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The number of the connection. */
+                assistant: components["parameters"]["path-assistant"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     listBlocked: {
         parameters: {
             query?: {
@@ -11879,6 +12668,30 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content?: never;
+            };
+        };
+    };
+    leaveHandOver: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewHandOver"];
+            };
+        };
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HandOverTicket"];
+                };
             };
         };
     };
@@ -12447,6 +13260,26 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["TotpSetup"];
+                };
+            };
+        };
+    };
+    listNodes: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Success. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["NodeList"];
                 };
             };
         };
@@ -14337,6 +15170,36 @@ export interface operations {
             };
         };
     };
+    pressButton: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+                /** @description The message's number in its room. */
+                seq: components["parameters"]["path-seq"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewPress"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     listLinkPreviews: {
         parameters: {
             query?: {
@@ -14506,6 +15369,36 @@ export interface operations {
         responses: {
             /** @description Accepted. The work continues in the background. */
             202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    restoreForward: {
+        parameters: {
+            query?: {
+                /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+                /** @description The message's number in its room. */
+                seq: components["parameters"]["path-seq"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RestoredForward"];
+            };
+        };
+        responses: {
+            /** @description Success, with no body. */
+            204: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -15152,7 +16045,7 @@ export interface operations {
                 forms?: components["parameters"]["query-forms"];
                 /** @description The languages whose forms `forms` finds for words in Latin letters, as codes of ISO 639. The default is all that have a stemmer. Other languages are ignored. */
                 language?: components["parameters"]["query-language"];
-                /** @description Read `from:`, `in:`, `has:`, `before:`, `after:` and `on:` in `q` as filters. `from:` and `in:` replace `sender` and `room`. A wrong one gives 422, with a `detail` for the person who typed it. */
+                /** @description Read `from:`, `in:`, `has:`, `before:`, `after:` and `on:` in `q` as filters. `from:` and `in:` replace `sender` and `room`. A wrong one gives 422, with a `detail` for the person who typed it, and the same as fields in `search`. */
                 operators?: components["parameters"]["query-operators"];
                 /** @description The IANA time zone of the days in `before:`, `after:` and `on:`, such as `Europe/Berlin`. */
                 time_zone?: components["parameters"]["query-time_zone"];

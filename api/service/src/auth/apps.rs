@@ -38,6 +38,15 @@ pub fn at(url: &Url, home: Option<&str>, name: Option<String>) -> App {
     App { address, name }
 }
 
+/// Returns whether codes and tokens may travel to this URL.
+pub fn is_secure(url: &str) -> bool {
+    Url::parse(url).is_ok_and(|url| url.scheme() == "https" || is_loopback(&url))
+}
+
+pub fn is_loopback(url: &Url) -> bool {
+    url.scheme() == "http" && matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"))
+}
+
 /// Returns the app that gets the ticket of a sign-in which ends at this URL. The Matrix API has a page that passes it on.
 pub(super) fn behind(return_to: &Url) -> Option<App> {
     // A proxy may decode the path before it reaches a node.

@@ -29,7 +29,16 @@ pub struct Tokens {
 impl Tokens {
     /// Generates a pair for the session with this key.
     pub fn new(service: &Service, session: TokenHash) -> Self {
-        let (access, refresh) = token::pair_for(session);
+        Self::generate(service, session, false)
+    }
+
+    /// Like [`Self::new`]. The access token works only at `/mcp`.
+    pub fn for_assistant(service: &Service, session: TokenHash) -> Self {
+        Self::generate(service, session, true)
+    }
+
+    fn generate(service: &Service, session: TokenHash, is_assistant: bool) -> Self {
+        let (access, refresh) = token::pair_for(session, is_assistant);
         let expires_in_ms = ACCESS_TTL_MS.min(service.settings().session_ttl_ms / 2);
         Self {
             access,
@@ -60,13 +69,14 @@ pub async fn exchange(
     context: &Context<'_>,
     terms: WriteTerms,
     refresh_token: &str,
-    client: Option<(&str, &App)>,
+    client: Option<(&str, Option<&App>)>,
 ) -> Result<Tokens, Error> {
     // The read keeps made-up tokens out of the log.
     let session = session_of(service, context, refresh_token).await?;
     let session = session.ok_or_else(|| Error::unauthenticated("the refresh token is invalid, used or expired"))?;
     service.sign_ins.check_proven(&["refresh", &hex::encode(session.0)])?;
-    let (mut tokens, family) = (Tokens::new(service, session), token::family(refresh_token));
+    let mut tokens = Tokens::generate(service, session, token::refreshes_assistant(refresh_token));
+    let family = token::family(refresh_token);
     if let Some(family) = family {
         tokens.refresh.replace_range(..family.len(), family);
     }
@@ -78,7 +88,7 @@ pub async fn exchange(
         client: client.map(|(id, _)| token::hash(id)),
         pair: tokens.hashed(),
         family: Since(family.filter(|_| has_apps).map(token::hash)),
-        app: Since(client.filter(|_| has_apps).map(|(_, app)| app.clone())),
+        app: Since(client.filter(|_| has_apps).and_then(|(_, app)| app.cloned())),
     };
     let committed = service.write(context, terms, command.into()).await?;
     let ends_at_ms = committed.into_typed::<RefreshSession>()?.result.expires_at_ms;

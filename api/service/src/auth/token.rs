@@ -19,6 +19,9 @@ const INVITE_PREFIX: &str = "qil_";
 const INCOMING_PREFIX: &str = "qih_";
 const MAIL_PREFIX: &str = "qml_";
 const REFRESH_PREFIX: &str = "qrt_";
+/// The tokens of an assistant. The hash of a token covers its prefix, so a token with another prefix is unknown.
+const ASSISTANT_PREFIX: &str = "qat_";
+const ASSISTANT_REFRESH_PREFIX: &str = "qar_";
 const BYTES: usize = 32;
 /// The length of the text with which all refresh tokens of a session begin. It has half of the random bits.
 const FAMILY_LENGTH: usize = REFRESH_PREFIX.len() + BYTES;
@@ -59,22 +62,37 @@ pub(crate) fn for_mail() -> String {
 
 /// Generates an access token and a refresh token. Both end with the key of their session, which is no secret. So a node
 /// can tell whether the client's device still exists, even after the tokens were forgotten.
-pub(super) fn pair_for(session: TokenHash) -> (String, String) {
+pub(super) fn pair_for(session: TokenHash, is_assistant: bool) -> (String, String) {
     let generate = |prefix| format!("{}{}", with_prefix(prefix), hex::encode(session.0));
-    (generate(PREFIX), generate(REFRESH_PREFIX))
+    match is_assistant {
+        true => (generate(ASSISTANT_PREFIX), generate(ASSISTANT_REFRESH_PREFIX)),
+        false => (generate(PREFIX), generate(REFRESH_PREFIX)),
+    }
+}
+
+/// Returns whether this has the form of an assistant's access token. [`is_session_token`] refuses it, and so does every
+/// route but `/mcp`.
+pub(super) fn is_of_assistant(token: &str) -> bool {
+    token.starts_with(ASSISTANT_PREFIX) && claimed_session(token).is_some()
+}
+
+#[doc(hidden)]
+pub fn refreshes_assistant(token: &str) -> bool {
+    token.starts_with(ASSISTANT_REFRESH_PREFIX)
 }
 
 /// Returns the part that a refresh token shares with the earlier and later ones of its session.
 pub(super) fn family(token: &str) -> Option<&str> {
-    token.get(..FAMILY_LENGTH).filter(|it| it.starts_with(REFRESH_PREFIX))
+    token
+        .get(..FAMILY_LENGTH)
+        .filter(|it| it.starts_with(REFRESH_PREFIX) || refreshes_assistant(it))
 }
 
 /// Returns the key of the session that an access or refresh token names. It does not verify the token.
 #[doc(hidden)]
 pub fn claimed_session(token: &str) -> Option<TokenHash> {
-    let digits = token
-        .strip_prefix(PREFIX)
-        .or_else(|| token.strip_prefix(REFRESH_PREFIX))?;
+    let prefixes = [PREFIX, REFRESH_PREFIX, ASSISTANT_PREFIX, ASSISTANT_REFRESH_PREFIX];
+    let digits = prefixes.into_iter().find_map(|prefix| token.strip_prefix(prefix))?;
     let mut key = [0; BYTES];
     hex::decode_to_slice(digits.get(2 * BYTES..)?, &mut key).ok()?;
     Some(TokenHash(key))
@@ -96,8 +114,7 @@ impl Noted {
     /// Returns `None` if there is nothing to record. That is the usual case for a session, and it needs no [`hash`].
     pub(super) fn of(token: &str, recent: &RecentTokens) -> Option<Self> {
         let (is_key, session) = (is_key(token), claimed_session(token));
-        let sighting = token
-            .starts_with(PREFIX)
+        let sighting = (token.starts_with(PREFIX) || token.starts_with(ASSISTANT_PREFIX))
             .then(|| recent.if_new(token, Instant::now()))
             .flatten();
         (is_key || session.is_some() || sighting.is_some()).then(|| Self {

@@ -20,6 +20,7 @@ pub struct Settings {
     pub public_url: Option<String>,
     pub support_page: Option<String>,
     pub mail_hides_text: bool,
+    pub mcp: bool,
     pub turn: TurnServers,
     /// Only the limits on files and on the rate of users change.
     pub limits: Limits,
@@ -35,6 +36,7 @@ impl Settings {
             public_url: options.public_url.clone(),
             support_page: options.support_page.clone(),
             mail_hides_text: options.mail_hides_text,
+            mcp: options.mcp,
             turn: options.turn.clone(),
             limits: limits.clone(),
             issuers,

@@ -1,6 +1,7 @@
 //! Routes for users, their sessions and their private data, and for the policy.
 
 mod access;
+mod assistants;
 mod company;
 mod dependents;
 mod erasure_requests;
@@ -36,6 +37,7 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = passwords::routes(table);
     table = identities::routes(table);
     table = keys::routes(table);
+    table = assistants::routes(table);
     table = oidc::routes(table);
     table = passkeys::routes(table);
     table = factors::routes(table);

@@ -237,6 +237,7 @@ fn filled(text: &str, world: &Fixture) -> String {
         .replace("TOKEN", &world.held_token.to_string())
         .replace("SESSION", &world.session_number.to_string())
         .replace("INVITE", &world.invite.to_string())
+        .replace("ASSISTANT", &world.assistant.to_string())
         .replace("BOTKEY", &world.key.to_string())
         .replace("PASSKEY", &world.passkey.to_string())
         .replace("FILE", &world.file)

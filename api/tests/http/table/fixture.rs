@@ -6,9 +6,12 @@ use quorate_api::{Accounts, ApiConfig};
 use quorate_service::auth::token;
 use quorate_state_machine::accounts::bot_keys::NoteKeyUse;
 use quorate_state_machine::accounts::factors::{AddFactor, NewFactor, Passkey, Totp};
+use quorate_state_machine::accounts::sessions::apps::App;
+use quorate_state_machine::accounts::sessions::refresh::NewPair;
 use quorate_state_machine::bus::consumers::{Queue, Runner, TakeDeliveries};
 use quorate_state_machine::chat::push::PushKey;
 use quorate_state_machine::chat::push::apps::{AppSettings, Credentials, PushService, PutPushApp};
+use quorate_state_machine::matrix::{ApproveAssistant, RedeemCode};
 use quorate_state_machine::{Caller, Command, CreateUser, TokenHash};
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
@@ -31,6 +34,8 @@ pub(super) struct Fixture {
     /// The token of ann's session.
     pub(super) session: String,
     pub(super) session_number: u64,
+    /// The number of an assistant of ann.
+    pub(super) assistant: u64,
     /// The number of a key of ann.
     pub(super) key: u64,
     /// The number of a passkey of bob, who also has an authenticator app.
@@ -102,11 +107,12 @@ impl Fixture {
         ] {
             send_ok(&node, who, "POST", "/v1/rooms", body).await;
         }
+        let buttons = crate::chat::buttons::buttons();
         // `hall` gets three messages: one that is edited below, one that is redacted, and one from bob.
         for (who, room, body) in [
             ("ann", "hall", json!({"text": "hello", "client_id": "c1"})),
             ("ann", "hall", json!({"text": "secret"})),
-            ("bob", "hall", json!({"text": "hi"})),
+            ("bob", "hall", json!({"text": "hi", "buttons": buttons})),
             ("ann", "den", json!({"text": "hello"})),
             ("bob", "den", json!({"text": "in a thread", "thread": 1})),
             ("ann", "den", json!({"text": "hello", "streaming": true})),
@@ -206,6 +212,7 @@ impl Fixture {
         // The node records this use in the background. With the same record here, that changes nothing later.
         let caller = Caller::Session(token::hash(&session));
         node.replica.apply_as(&caller, [NoteKeyUse::default().into()]);
+        let assistant = connect_assistant(&node, &caller).await;
         let accounts = Accounts {
             session_ttl_ms: 1000,
             ..Accounts::default()
@@ -235,6 +242,7 @@ impl Fixture {
             replica: node.replica,
             session,
             session_number,
+            assistant,
             key: key["key"].as_u64().unwrap(),
             passkey,
             invite: invite["id"].as_u64().unwrap(),
@@ -252,6 +260,37 @@ impl Fixture {
             file: file["id"].as_str().unwrap().to_owned(),
         }
     }
+}
+
+/// Connects an assistant in a session of ann, and returns its number.
+async fn connect_assistant(node: &Node, ann: &Caller) -> u64 {
+    let [code, session, access, refresh] = ["code", "session", "access", "refresh"].map(token::hash);
+    let (address, name, ttl_ms) = ("tea.example".to_owned(), Some("Tea".to_owned()), 86_400_000);
+    let approval = ApproveAssistant {
+        code,
+        app: App { address, name },
+        may_write: false,
+        rooms: None,
+        idle_ms: ttl_ms,
+    };
+    node.replica.apply_as(ann, [approval.into()]);
+    let me = send_ok(node, "ann", "GET", "/v1/me", Value::Null).await;
+    node.replica.apply_as_root([Command::from(RedeemCode {
+        user: quorate_state_machine::UserId(me["id"].as_u64().unwrap()),
+        code,
+        client: code,
+        device: "assistant".to_owned(),
+        session,
+        pair: NewPair {
+            access,
+            refresh,
+            ttl_ms,
+        },
+        ttl_ms,
+        app: quorate_state_machine::engine::codec::Since(None),
+    })]);
+    let list = send_ok(node, "ann", "GET", "/v1/me/assistants", Value::Null).await;
+    list["assistants"][0]["assistant"].as_u64().unwrap()
 }
 
 /// Returns the command for an app whose test fails before it connects to anything.

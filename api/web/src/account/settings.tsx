@@ -1,6 +1,7 @@
 import { BlockedList } from "@quorate/react";
 import { Dialog, fieldValue } from "@quorate/react/internal";
 import type { TargetedSubmitEvent, VNode } from "preact";
+import { assistantTexts } from "../assistants/texts.js";
 import { chat, close, nameOf, open, runAction } from "../chat.js";
 import { LanguagePicker, LicencesLink, signOut } from "./controls.js";
 import { ExportButton } from "./export.js";
@@ -29,6 +30,11 @@ async function openSecurity(): Promise<void> {
 async function openMail(): Promise<void> {
   const [{ Security }, { Address }] = await Promise.all([import("./security.js"), import("../mail/address.js")]);
   open(<Security title={t.mail} View={Address} />);
+}
+
+async function openAssistants(): Promise<void> {
+  const { Assistants } = await import("../assistants/list.js");
+  open(<Assistants />);
 }
 
 function openBlocked(): void {
@@ -97,6 +103,9 @@ export function Settings(): VNode {
               </button>
               <button type="button" onClick={goTo({ page: "access" })}>
                 {t.access}
+              </button>
+              <button type="button" onClick={() => void runAction(openAssistants)}>
+                {assistantTexts().title}
               </button>
             </div>
           </Group>

@@ -1,8 +1,9 @@
-// The Matrix apps that people have signed in to, and the blocked ones.
+// The Matrix apps and assistants that people have signed in to, and the blocked ones.
 
 import type { AppList } from "@quorate/client";
 import { LoadStatus, fieldValue } from "@quorate/react/internal";
 import type { VNode } from "preact";
+import { AssistantSwitch } from "../assistants/switch.js";
 import { chat, fullTimeOf, open, runAction, showNotice } from "../chat.js";
 import { useShown } from "../rooms/shown.js";
 import { ActionDialog } from "./action-dialog.js";
@@ -53,6 +54,7 @@ export function Apps(): VNode {
   };
   return (
     <div class="admin-column">
+      <AssistantSwitch />
       <div class="with-button wraps">
         <p>{t.appsExplained}</p>
         <button type="button" onClick={block()}>

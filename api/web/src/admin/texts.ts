@@ -142,7 +142,7 @@ const en = {
   decideForMore: "Decide some requests to see the others.",
 
   appsExplained:
-    "People have let these Matrix apps act in their name. A client that was given a password is not listed.",
+    "People have let these Matrix apps and assistants act in their name. A client that was given a password is not listed.",
   noApps: "No app is signed in.",
   someApps: (count: number) => `Only the first ${count} sessions of apps are counted.`,
   callsItself: "Calls itself:",
@@ -348,7 +348,7 @@ const zh: typeof en = {
   requestDeclined: (user) => `已拒绝 ${user} 的申请。`,
   decideForMore: "处理一些申请后可以看到其余的。",
 
-  appsExplained: "用户已允许这些 Matrix 应用以其名义行事。直接使用密码登录的客户端不在此列。",
+  appsExplained: "用户已允许这些 Matrix 应用和助手以其名义行事。直接使用密码登录的客户端不在此列。",
   noApps: "没有已登录的应用。",
   someApps: (count) => `只统计了前 ${count} 个应用会话。`,
   callsItself: "自称：",

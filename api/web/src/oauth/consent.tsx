@@ -1,21 +1,21 @@
 // What a Matrix app opens to sign in by OAuth 2.0. The nodes check the request, and build every URL that leads back.
 
-import { QuorateError } from "@quorate/client";
-import { LoadStatus, useLoaded } from "@quorate/react/internal";
+import { useLoaded } from "@quorate/react/internal";
 import type { VNode } from "preact";
-import { Card } from "../setup/card.js";
+import { AssistantConsent } from "../assistants/consent.js";
 import { Approval } from "./approval.js";
 import { Entrance } from "./entrance.js";
+import { type Receiver, Refused, Unanswered, receiverOf } from "./refusals.js";
 import { matrix } from "./requests.js";
 import { oauthTexts } from "./texts.js";
 
-interface Asked {
+/** The nodes put this before the query of an assistant. */
+const OF_ASSISTANT = "mcp&";
+
+interface Asked extends Receiver {
   name: string | null;
   terms: string | null;
   policy: string | null;
-  /** The scheme and the host of the URL that gets the code. */
-  scheme: string;
-  host: string | null;
   /** Whether the nodes keep an app to chatting. They do from cluster version 7 on. */
   only_chat?: boolean;
   problem: string | null;
@@ -24,35 +24,23 @@ interface Asked {
 
 /** `link` is the query of the authorization request. */
 export function ConsentView({ link, notice }: { link: string; notice: string }): VNode {
+  return link.startsWith(OF_ASSISTANT) ? (
+    <AssistantConsent query={link.slice(OF_ASSISTANT.length)} notice={notice} />
+  ) : (
+    <AppConsent link={link} notice={notice} />
+  );
+}
+
+function AppConsent({ link, notice }: { link: string; notice: string }): VNode {
   const texts = oauthTexts();
   const path = `oauth/consent?${link}`;
   const loaded = useLoaded(() => matrix<Asked>("GET", path));
-  const { value: asked, error } = loaded;
-  if (error instanceof QuorateError && error.status === 400) {
-    return (
-      <Card title={texts.badRequest}>
-        <p lang="en">{error.detail}</p>
-      </Card>
-    );
-  }
+  const asked = loaded.value;
   if (!asked) {
-    return (
-      <main class="empty">
-        <LoadStatus of={loaded} />
-      </main>
-    );
+    return <Unanswered loaded={loaded} />;
   }
-  const { scheme, host } = asked;
-  const receiver = host === null ? texts.localApp(scheme) : scheme === "http" ? texts.localProgram(host) : host;
   if (asked.problem !== null) {
-    return (
-      <Card title={texts.badRequest}>
-        <p lang="en">{asked.problem}</p>
-        <a href={asked.cancel} rel="noreferrer">
-          {texts.backTo(receiver)}
-        </a>
-      </Card>
-    );
+    return <Refused {...asked} problem={asked.problem} />;
   }
   const allow = async () => {
     location.replace((await matrix<{ redirect: string }>("POST", path)).redirect);
@@ -68,7 +56,7 @@ export function ConsentView({ link, notice }: { link: string; notice: string }):
     >
       <Approval title={texts.consent} label={texts.allow} work={allow} cancel={cancel}>
         <div>
-          {texts.goesTo} <strong>{receiver}</strong>
+          {texts.goesTo} <strong>{receiverOf(asked)}</strong>
         </div>
         {asked.name && (
           <p>

@@ -251,6 +251,13 @@ impl<'a> SharedTopics<'a> {
             options.support_page = Some(page.ok_or_else(invalid)?.into());
         }
         options.mail_hides_text = self.web.mail_hide_text.unwrap_or(options.mail_hides_text);
+        options.mcp = self.web.mcp.unwrap_or(options.mcp);
+        let public_url = options.public_url.as_deref();
+        if options.mcp && !public_url.is_some_and(quorate_service::auth::apps::is_secure) {
+            return Err(InvalidConfig(
+                "mcp: this setting needs --public-url, with https or on localhost".to_owned(),
+            ));
+        }
         let tables = self.accounts.issuer.as_deref().unwrap_or_default();
         for (issuer, more) in issuers::parse(tables)? {
             options.issuers.insert(issuer.issuer, more);

@@ -22,8 +22,9 @@ impl<V: View + ?Sized> Reader<'_, V> {
 
     /// Finds the room that a request names. A direct room with a generated name does not exist for outsiders, because
     /// the name says whose room it is. Admins and services are no outsiders, since they can read every room.
+    /// For an assistant, only the rooms exist that it was given.
     pub(crate) fn find_room(&self, who: &AuthenticatedCaller, name: &str) -> Result<Option<RoomNameRow>, Fatal> {
-        let Some(room) = self.room_named(name)? else {
+        let Some(room) = self.room_named(name)?.filter(|room| who.reaches(room.room)) else {
             return Ok(None);
         };
         let is_secret = room.kind == RoomKind::Direct
@@ -67,6 +68,9 @@ impl<V: View + ?Sized> Reader<'_, V> {
         name: &str,
         room: &RoomNameRow,
     ) -> Result<(), Stop> {
+        if !who.reaches(room.room) {
+            return Err(Refusal::NoRoom { room: name.to_owned() }.into());
+        }
         bans::check(self, who, name, room)?;
         if room.kind == RoomKind::Public && who.rights.public_rooms {
             return Ok(());

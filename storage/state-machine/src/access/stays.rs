@@ -70,6 +70,7 @@ impl History {
         room: &RoomNameRow,
     ) -> Result<Self, Fatal> {
         match (room.is_matrix.0 || room.hides_history.0) && !who.is_admin() {
+            _ if !who.reaches(room.room) => Ok(Self::NONE),
             true => Self::of_member(read, who.id, room.room),
             false => Ok(Self::UNRESTRICTED),
         }
@@ -82,6 +83,7 @@ impl History {
         room: RoomId,
     ) -> Result<Self, Fatal> {
         match who.is_admin() {
+            _ if !who.reaches(room) => Ok(Self::NONE),
             true => Ok(Self::UNRESTRICTED),
             false => Self::of_member(read, who.id, room),
         }

@@ -81,6 +81,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
         Ok(AuthenticatedCaller {
             session: Some((token, session.began)),
             is_app: session.is_app(),
+            assistant: session.assistant.0,
             ..self.caller_of(user, now_ms)?
         })
     }

@@ -10,6 +10,8 @@
 
 #[doc(hidden)]
 pub mod apps;
+#[doc(hidden)]
+pub mod assistants;
 mod grace;
 mod lifecycle;
 #[doc(hidden)]

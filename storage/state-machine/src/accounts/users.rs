@@ -253,6 +253,10 @@ impl TypedQuery for GetUser {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         false
     }
@@ -278,6 +282,10 @@ impl TypedQuery for ListUsers {
     type Answer = ListPage<User>;
 
     fn is_for_apps() -> bool {
+        true
+    }
+
+    fn is_for_assistants() -> bool {
         true
     }
 
@@ -323,6 +331,10 @@ impl TypedQuery for FindUsers {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     /// Under a policy, each user may need a search for a shared room.
     fn may_take_long(&self) -> bool {
         self.names.len() + self.ids.len() > 10
@@ -356,10 +368,10 @@ impl TypedQuery for FindUsers {
     }
 }
 
-/// Renders a user for the caller. Only that user and admins see the e-mail address.
+/// Renders a user for the caller. Only that user and admins see the e-mail address, and no assistant.
 pub(crate) fn render(row: UserRow, id: UserId, who: &AuthenticatedCaller) -> User {
     let mut user = row.entity(id);
-    if !who.is_admin() && who.id != id {
+    if !who.is_admin() && (who.id != id || who.assistant.is_some()) {
         user.email = None;
     }
     user
@@ -385,6 +397,10 @@ impl TypedQuery for WhoAmI {
     type Answer = Me;
 
     fn is_for_apps() -> bool {
+        true
+    }
+
+    fn is_for_assistants() -> bool {
         true
     }
 

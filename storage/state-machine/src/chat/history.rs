@@ -28,6 +28,10 @@ impl TypedQuery for GetMessage {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         false
     }
@@ -69,6 +73,10 @@ impl TypedQuery for GetPage<'_> {
     type Answer = PageBounds;
 
     fn is_for_apps() -> bool {
+        true
+    }
+
+    fn is_for_assistants() -> bool {
         true
     }
 

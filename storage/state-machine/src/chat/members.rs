@@ -226,6 +226,10 @@ impl TypedQuery for ListMembers {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         is_long(self.limit)
     }

@@ -116,6 +116,10 @@ impl TypedQuery for ListPins {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         false
     }

@@ -288,6 +288,10 @@ impl TypedQuery for ListReactions {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         is_long(self.limit)
     }

@@ -213,6 +213,10 @@ impl TypedQuery for GetRoom {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         false
     }
@@ -240,6 +244,10 @@ impl TypedQuery for ListRooms {
     type Answer = ListPage<Room>;
 
     fn is_for_apps() -> bool {
+        true
+    }
+
+    fn is_for_assistants() -> bool {
         true
     }
 
@@ -274,7 +282,9 @@ impl TypedQuery for ListRooms {
                 true => Some(RoomNameRow::from_bytes(value)?.room),
                 false => UserRoomRow::listed_room(value)?,
             };
-            let Some(room) = room else { return Ok(None) };
+            let Some(room) = room.filter(|room| who.reaches(*room)) else {
+                return Ok(None);
+            };
             // Deleting a very large room may leave rows in its members' room indexes. Skip them.
             let Some(row) = read.row(at::Room { room })? else {
                 return Ok(None);

@@ -301,6 +301,10 @@ impl TypedQuery for ListThreads {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     /// Returns true, because the last replies of many threads may be hidden.
     fn may_take_long(&self) -> bool {
         true
@@ -344,6 +348,10 @@ impl TypedQuery for GetThread {
     type Answer = ThreadPage;
 
     fn is_for_apps() -> bool {
+        true
+    }
+
+    fn is_for_assistants() -> bool {
         true
     }
 

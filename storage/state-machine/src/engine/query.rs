@@ -31,6 +31,16 @@ pub trait TypedQuery: Send {
         false
     }
 
+    /// Whether an assistant may ask. The query must find each room through `find_room` or `check_room_access`, or ask
+    /// `AuthenticatedCaller::reaches`.
+    #[doc(hidden)]
+    fn is_for_assistants() -> bool
+    where
+        Self: Sized,
+    {
+        false
+    }
+
     /// Whether a person needs the answer to ask for their own erasure, and so gets it even while suspended.
     #[doc(hidden)]
     fn is_for_own_erasure() -> bool
@@ -99,6 +109,10 @@ impl TypedQuery for GetPosition {
     type Answer = ();
 
     fn is_for_apps() -> bool {
+        true
+    }
+
+    fn is_for_assistants() -> bool {
         true
     }
 

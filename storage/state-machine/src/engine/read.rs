@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::ops::Range;
 
+use super::assistant::Assistant;
 use super::rights::Rights;
 use crate::engine::rejection::{Fatal, Stop};
 use crate::engine::rows::{
@@ -35,6 +36,8 @@ pub(crate) struct AuthenticatedCaller {
     pub(crate) is_matrix_admin: bool,
     /// Whether the session belongs to an app, which may only chat: see `lists/commands/apps.rs`.
     pub(crate) is_app: bool,
+    /// Set if the app is an assistant, which may do still less.
+    pub(crate) assistant: Option<Box<Assistant>>,
     /// What the policy allows the caller.
     pub(crate) rights: Rights,
     /// The time of the request, on the replicated clock.
@@ -77,6 +80,7 @@ impl AuthenticatedCaller {
             is_guest: false,
             is_matrix_admin: false,
             is_app: false,
+            assistant: None,
             rights: Rights::ALL,
             now_ms: 0,
             used_admin_access: Cell::new(false),

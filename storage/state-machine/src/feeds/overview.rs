@@ -33,7 +33,7 @@ pub(crate) fn summary<V: View + ?Sized>(
     who: &AuthenticatedCaller,
 ) -> Result<Option<Summary>, Fatal> {
     let (Some(row), Some(member)) = (
-        read.row(at::Room { room })?,
+        read.row(at::Room { room })?.filter(|_| who.reaches(room)),
         read.following_member(room, who.id, &who.name)?,
     ) else {
         return Ok(None);
@@ -75,6 +75,10 @@ impl TypedQuery for GetSummaries {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         self.rooms.len() > QUICK_COUNTS_MAX
     }
@@ -103,6 +107,10 @@ impl TypedQuery for GetSummary {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         false
     }
@@ -120,7 +128,7 @@ impl TypedQuery for GetSummary {
 }
 
 /// Lists all of the caller's rooms, without paging. A node uses it to decide which rooms' events go into the caller's
-/// feed.
+/// feed. All sessions of a user share that answer, so it is closed to assistants.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListMemberships;
 

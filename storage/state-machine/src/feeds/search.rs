@@ -39,6 +39,10 @@ impl TypedQuery for CheckNameSearch {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         false
     }
@@ -76,6 +80,10 @@ impl TypedQuery for GetScope {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         self.room.is_none()
     }
@@ -102,7 +110,10 @@ impl TypedQuery for GetScope {
                 Some(BTreeSet::from([found.room]))
             }
             None if who.is_root() => None,
-            None => Some(ListMemberships.answer(state)?.rooms.into_iter().collect()),
+            None => {
+                let own = ListMemberships.answer(state)?.rooms.into_iter();
+                Some(own.filter(|room| who.reaches(*room)).collect())
+            }
         };
         Ok(Scope {
             caller: who.id,
@@ -120,6 +131,10 @@ pub struct FindDirectRoom(pub String);
 impl TypedQuery for FindDirectRoom {
     type Answer = Option<String>;
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         false
     }
@@ -133,7 +148,7 @@ impl TypedQuery for FindDirectRoom {
         let (one, two) = (who.id.min(other), who.id.max(other));
         // Somebody whom the caller ignores has a direct room without the caller.
         match read.row(at::Direct { one, two })?.map(|row| row.room) {
-            Some(room) if read.member(room, who.id, &who.name)?.is_some() => {
+            Some(room) if who.reaches(room) && read.member(room, who.id, &who.name)?.is_some() => {
                 Ok(read.row(at::Room { room })?.map(|row| row.name))
             }
             _ => Ok(None),
@@ -196,6 +211,10 @@ impl TypedQuery for GetReadableSeqs {
     type Answer = (Scope, ReadableSeqs);
 
     fn is_for_apps() -> bool {
+        true
+    }
+
+    fn is_for_assistants() -> bool {
         true
     }
 
@@ -300,6 +319,10 @@ impl<T: Send, F: Fn(&str) -> Option<T> + Send> TypedQuery for GetFilteredHits<F>
     type Answer = Hits<T>;
 
     fn is_for_apps() -> bool {
+        true
+    }
+
+    fn is_for_assistants() -> bool {
         true
     }
 

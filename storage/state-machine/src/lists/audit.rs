@@ -177,6 +177,10 @@ actions! {
     DeleteEmoji = "emoji.delete";
     #[doc(hidden)]
     UpdateTeam = "team.update";
+    #[doc(hidden)]
+    ConnectAssistant = "assistant.connect";
+    #[doc(hidden)]
+    DisconnectAssistant = "assistant.disconnect";
 }
 
 impl AuditAction {

@@ -81,6 +81,7 @@ use crate::chat::invite_links::expiry::LinkTimerRow;
 use crate::chat::mentions::edited::{EditMentionRow, EverMentionedRow};
 use crate::chat::mentions::groups::UserGroupRow;
 use crate::chat::mentions::{MentionRow, ReadMentionRow, ThreadMentionRow};
+use crate::chat::messages::buttons::presses::PressRow;
 use crate::chat::messages::forwards::ForwardRow;
 use crate::chat::messages::forwards::ending::{ForwardOfRow, ForwardTaskRow, ForwardedRow};
 use crate::chat::messages::scheduled::{ScheduledDueRow, ScheduledRow};
@@ -103,7 +104,7 @@ use crate::chat::rooms::issued::IssuedRoomRow;
 use crate::chat::rooms::retention::RetentionIndexRow;
 use crate::chat::streaming::StreamingRow;
 use crate::chat::team::TeamRow;
-use crate::chat::team::emoji::{EmojiCountRow, EmojiRow, UserEmojiRow};
+use crate::chat::team::emoji::{EmojiCountRow, EmojiRow, MadeEmojiRow, UserEmojiRow};
 use crate::chat::threads::{FollowRow, FollowerRow, LastReplyRow, ReplyRow, ThreadReadRow, ThreadRow};
 use crate::chat::uncounted::UncountedRow;
 use crate::deletion::erasure::requests::ErasureRequestRow;
@@ -142,6 +143,7 @@ use crate::matrix::devices::{DeviceRow, DeviceTokenRow};
 use crate::matrix::earlier_stays::StaysBackfillRow;
 use crate::matrix::expired::EndedStateRow;
 use crate::matrix::mirror::spreading::SpreadingRow;
+use crate::matrix::mirror::topics::TopicBackfillRow;
 use crate::matrix::pushers::{PusherUsersRow, PushersRow};
 use crate::matrix::rows::*;
 use crate::matrix::uploads::UserMediaRow;
@@ -523,7 +525,7 @@ keys! {
     AccessToken { token: TokenHash } = 0x7d, AccessTokenRow = 15, Nothing;
     /// The OAuth codes that the user has given to apps.
     #[doc(hidden)]
-    AppCodes { user: UserId } = 0x9f, AppCodesRow = 15, User in Matrix;
+    AppCodes { user: UserId } = 0x9f, AppCodesRow = 15, User;
     /// A session that did not come from the user's issuer.
     #[doc(hidden)]
     OwnSignIn { user: UserId, began: Revision } = 0xaa, OwnSignInRow = 15, User;
@@ -647,6 +649,9 @@ keys! {
     /// The unfinished search for the stays that ended before cluster version 6.
     #[doc(hidden)]
     StaysBackfill {} = 0x2c, StaysBackfillRow = 10, Nothing;
+    /// Exists while rooms from before cluster version 7 may have another topic in Matrix.
+    #[doc(hidden)]
+    TopicBackfill {} = 325, TopicBackfillRow, Nothing in Matrix;
 
     /// A block of rows with one tag, among which the owner has had a row.
     #[doc(hidden)]
@@ -697,6 +702,9 @@ keys! {
     /// Messages whose forwards have yet to be reported as edited.
     #[doc(hidden)]
     ForwardTask { rev: Revision, room: RoomId, seq: Seq } = 299, ForwardTaskRow, Nothing;
+    /// A press of one of the message's buttons, by its revision.
+    #[doc(hidden)]
+    Press { room: RoomId, seq: Seq, rev: Revision } = 340, PressRow, Message, content => press / 16;
     /// Exists while links get previews.
     #[doc(hidden)]
     PreviewsOn {} = 0xcc, PreviewsOnRow = 15, Nothing;
@@ -830,6 +838,9 @@ keys! {
     /// The number of a user's custom emoji.
     #[doc(hidden)]
     UserEmoji { user: UserId } = 323, UserEmojiRow, Nothing;
+    /// An index of `Emoji` by maker. It goes with the emoji.
+    #[doc(hidden)]
+    MadeEmoji<'a> { user: UserId, name: &'a str } = 324, MadeEmojiRow, Nothing;
 
     /// A file content, keyed by its digest.
     Content { digest: Digest } = 0x70, ContentRow = 140, Nothing;

@@ -48,6 +48,10 @@ impl TypedQuery for PlanChecks {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         self.client_ids.len().max(self.files.len()) > 10
     }
@@ -191,6 +195,10 @@ impl TypedQuery for PlanTextChecks {
     type Answer = Option<CheckPlan>;
 
     fn is_for_apps() -> bool {
+        true
+    }
+
+    fn is_for_assistants() -> bool {
         true
     }
 

@@ -60,6 +60,12 @@ fn text_type(row: &MessageRow) -> &'static str {
     if is_notice { "m.notice" } else { "m.text" }
 }
 
+/// Returns the text after a line that names the assistant, if one wrote the message. Matrix has no field for that.
+pub(super) fn with_assistant(row: &MessageRow, text: &str) -> Option<String> {
+    let name = row.assistant.0.as_ref()?;
+    Some(format!("(via assistant {name})\n\n{text}"))
+}
+
 /// A cheaper [`native_contents`] for a message that has nothing but a text.
 pub(super) fn bare_content(row: &MessageRow, text: &str) -> Option<String> {
     let is_bare = row.files.0.is_empty() && row.mentions.0.is_none() && row.thread.0.or(row.reply_to).is_none();

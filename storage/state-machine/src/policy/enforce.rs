@@ -47,7 +47,7 @@ pub(crate) fn may_find_deleted<V: View + ?Sized>(
     }
     for (key, _) in read.pairs(&KeyGroup::of::<at::RetainedUserRoom>(user), SHARED_ROOMS_SEARCHED_MAX)? {
         let room = at::RetainedUserRoom::decode(&key)?.room;
-        if read.member(room, who.id, &who.name)?.is_some() {
+        if who.reaches(room) && read.member(room, who.id, &who.name)?.is_some() {
             return Ok(true);
         }
     }
@@ -92,7 +92,7 @@ fn shares_a_room<V: View + ?Sized>(
         let rooms = read.pairs(&KeyGroup::of::<at::UserRoom>(one), SHARED_ROOMS_SEARCHED_MAX)?;
         for (_, value) in &rooms {
             let room = UserRoomRow::from_bytes(value)?.room;
-            if read.member(room, two, two_name)?.is_some() && read.has_room(room)? {
+            if who.reaches(room) && read.member(room, two, two_name)?.is_some() && read.has_room(room)? {
                 return Ok(true);
             }
         }

@@ -49,6 +49,7 @@ fn listed_as(kind: grants::Kind) -> Kind {
         // The link of a file is not stored, and ends with its session.
         grants::Kind::Session | grants::Kind::FileLink => Kind::Session,
         grants::Kind::Key => Kind::Key,
+        grants::Kind::Assistant => Kind::App,
         grants::Kind::Device => Kind::Device,
         grants::Kind::Pusher => Kind::Pusher,
         grants::Kind::Scheduled => Kind::Scheduled,

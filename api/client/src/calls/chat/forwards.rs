@@ -44,6 +44,9 @@ pub struct NewForward {
 pub struct ForwardedMessage {
     pub sender: String,
     pub sender_id: u64,
+    /// The name of the assistant that wrote the message for its sender.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assistant: Option<String>,
     #[schemars(with = "schema::Time")]
     pub sent_at: String,
     pub text: String,
@@ -72,6 +75,23 @@ pub struct Forwarded {
     pub messages: Vec<ForwardedMessage>,
     /// Whether the list ends early, because the next message is no longer available.
     pub gone: bool,
+}
+
+/// What a forward showed in a backup.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct RestoredForward {
+    /// Without it, the forward says that its original is gone.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "MessagePlace")]
+    pub original: Option<MessagePlace>,
+    /// If the original was edited after the forward, it shows its first earlier text from this revision on.
+    #[serde(default)]
+    pub text_rev: u64,
+    /// The fingerprints of the comment, and of each text and file that the forward may show. They come from the backup.
+    #[schemars(length(min = 1, max = 45), inner(length(min = 1, max = 32)))]
+    pub known: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -120,6 +140,7 @@ pub struct ReminderList {
 crate::endpoints! {
     pub FORWARD_MESSAGE: POST "/v1/rooms/{room}/forwards" (NewForward) -> Sent;
     pub GET_FORWARDED: GET "/v1/rooms/{room}/messages/{seq}/forwarded" -> Forwarded;
+    pub RESTORE_FORWARD: POST "/v1/rooms/{room}/messages/{seq}/restore-forward" (RestoredForward);
     pub LIST_REMINDERS: GET "/v1/me/reminders" -> ReminderList;
     pub PUT_REMINDER: PUT "/v1/me/reminders/{name}" (NewReminder);
     pub CANCEL_REMINDER: DELETE "/v1/me/reminders/{name}";
@@ -135,6 +156,11 @@ impl Client {
     /// Returns what a forward shows. Ask only if the message has `forward` set.
     pub async fn forwarded(&self, room: &str, seq: u64) -> Result<Forwarded, Error> {
         self.call(GET_FORWARDED, [&room, &seq])?.await
+    }
+
+    /// Makes an imported message a forward again. It is a step of `quorate backup restore --room`, for admins.
+    pub async fn restore_forward(&self, room: &str, seq: u64, forward: &RestoredForward) -> Result<(), Error> {
+        self.call(RESTORE_FORWARD, [&room, &seq])?.json(forward).await
     }
 
     /// Starts downloading a file that the forward shows.

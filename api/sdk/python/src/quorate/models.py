@@ -115,6 +115,22 @@ class AppleCredentials(TypedDict):
     topic: str
 
 
+class Assistant(TypedDict):
+    address: str
+    all_rooms: bool
+    assistant: int
+    created_at: str
+    last_used_at: NotRequired[str]
+    name: str
+    rooms: list[str]
+    write: bool
+
+
+class AssistantList(TypedDict):
+    assistants: list[Assistant]
+    url: NotRequired[str]
+
+
 Attributes: TypeAlias = dict[str, Any]
 
 
@@ -192,6 +208,7 @@ class BatchMessage(TypedDict):
     attributes: NotRequired[Attributes]
     client_id: NotRequired[str]
     files: NotRequired[list[str]]
+    html: NotRequired[str]
     kind: NotRequired[str]
     mentions: NotRequired[Mentions]
     reply_to: NotRequired[int]
@@ -233,6 +250,21 @@ class BusChangeAccount(TypedDict):
     room: NotRequired[str]
 
 
+class ButtonOption(TypedDict):
+    id: str
+    label: str
+
+
+ButtonStyle: TypeAlias = Literal["primary", "danger"]
+
+
+class Button(TypedDict):
+    id: str
+    label: str
+    options: NotRequired[list[ButtonOption]]
+    style: NotRequired[ButtonStyle]
+
+
 class File(TypedDict):
     bytes: int
     digest: str
@@ -246,10 +278,13 @@ class File(TypedDict):
 
 class Edited(TypedDict):
     attributes: NotRequired[Attributes]
+    buttons: NotRequired[list[Button]]
     edited_at: NotRequired[str]
     files: NotRequired[list[File]]
+    html: NotRequired[str]
     interrupted: NotRequired[bool]
     mentions: NotRequired[Mentions]
+    preview_rev: NotRequired[int]
     rev: int
     room: str
     seq: int
@@ -308,15 +343,19 @@ RoomKind: TypeAlias = Literal["public", "group", "direct"]
 
 
 class Message(TypedDict):
+    assistant: NotRequired[str]
     attributes: NotRequired[Attributes]
+    buttons: NotRequired[list[Button]]
     client_id: NotRequired[str]
     count: NotRequired[int]
     edited_at: NotRequired[str]
     files: NotRequired[list[File]]
     forward: NotRequired[bool]
+    html: NotRequired[str]
     interrupted: NotRequired[bool]
     kind: str
     mentions: NotRequired[Mentions]
+    preview_rev: NotRequired[int]
     redacted_at: NotRequired[str]
     reply_to: NotRequired[int]
     rev: int
@@ -718,6 +757,7 @@ PostType: TypeAlias = Literal["send"]
 
 class SocketPost(TypedDict):
     attributes: NotRequired[Attributes]
+    buttons: NotRequired[list[Button]]
     client_id: NotRequired[str]
     files: NotRequired[list[str]]
     id: str
@@ -1762,6 +1802,7 @@ class FirebaseCredentials(TypedDict):
 
 
 class ForwardedMessage(TypedDict):
+    assistant: NotRequired[str]
     attributes: NotRequired[Attributes]
     files: NotRequired[list[File]]
     room: NotRequired[str]
@@ -1799,6 +1840,10 @@ class Group(TypedDict):
 class GroupList(TypedDict):
     consumers: list[Group]
     next_cursor: NotRequired[str]
+
+
+class HandOverTicket(TypedDict):
+    ticket: str
 
 
 LockMode: TypeAlias = Literal["exclusive", "shared"]
@@ -2223,6 +2268,12 @@ class LinkPreviewList(TypedDict):
     previews: list[LinkPreview]
 
 
+class ListedNode(TypedDict):
+    id: int
+    joining: bool
+    url: str
+
+
 class LockBroken(TypedDict):
     at: str
     by: str
@@ -2392,6 +2443,7 @@ class MessageConcern(TypedDict):
 
 class MessageEdit(TypedDict):
     attributes: NotRequired[Attributes | None]
+    buttons: NotRequired[list[Button]]
     files: NotRequired[list[str]]
     mentions: NotRequired[Mentions]
     streaming: NotRequired[Literal[False]]
@@ -2494,6 +2546,7 @@ class NewFileStore(TypedDict):
 
 class NewMessage(TypedDict):
     attributes: NotRequired[Attributes]
+    buttons: NotRequired[list[Button]]
     client_id: NotRequired[str]
     files: NotRequired[list[str]]
     kind: NotRequired[str]
@@ -2507,6 +2560,10 @@ class NewMessage(TypedDict):
 class NewForward(TypedDict):
     comment: NotRequired[NewMessage]
     original: MessagePlace
+
+
+class NewHandOver(TypedDict):
+    content: str
 
 
 NewIdentity: TypeAlias = Identity | IdentityProof
@@ -2585,6 +2642,11 @@ class NewPassword(TypedDict):
 class NewPresence(TypedDict):
     state: PresenceState
     status: NotRequired[str]
+
+
+class NewPress(TypedDict):
+    button: str
+    option: NotRequired[str]
 
 
 class NewPreviewSettings(TypedDict):
@@ -2780,6 +2842,14 @@ class NodeHash(TypedDict):
     id: int
 
 
+class NodeList(TypedDict):
+    cluster_id: str
+    current: bool
+    nodes: list[ListedNode]
+    proxied: bool
+    tag: str
+
+
 Nothing: TypeAlias = dict[str, Any]
 
 
@@ -2965,8 +3035,27 @@ class PresenceList(TypedDict):
     presence: list[Presence]
 
 
+class Press(TypedDict):
+    button: str
+    message_rev: int
+    option: NotRequired[str]
+    pressed_at: str
+    rev: int
+    room: str
+    seq: int
+    user: str
+    user_id: int
+
+
 class PreviewSettings(TypedDict):
     enabled: bool
+
+
+class SearchProblem(TypedDict):
+    choices: NotRequired[list[str]]
+    operator: str
+    reason: str
+    value: str
 
 
 class Problem(TypedDict):
@@ -3006,6 +3095,7 @@ class Problem(TypedDict):
     queue: NotRequired[list[LockWaiter]]
     request_id: str
     retryable: bool
+    search: NotRequired[SearchProblem]
     status: int
     title: str
     type: str
@@ -3242,6 +3332,12 @@ class ResetRecipient(TypedDict):
     email: str
 
 
+class RestoredForward(TypedDict):
+    known: list[str]
+    original: NotRequired[MessagePlace]
+    text_rev: NotRequired[int]
+
+
 class RetentionPatch(TypedDict):
     age_ms: NotRequired[int | None]
     messages: NotRequired[int | None]
@@ -3450,6 +3546,12 @@ class Sync(TypedDict):
     events: list[FeedEvent]
     more: bool
     position: str
+
+
+class TakenHandOver(TypedDict):
+    content: NotRequired[str]
+    origin: NotRequired[str]
+    user: NotRequired[str]
 
 
 class Team(TypedDict):

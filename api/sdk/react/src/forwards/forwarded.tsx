@@ -4,7 +4,7 @@ import { Link } from "../context/navigation.js";
 import { useUi } from "../context/ui.js";
 import { MessageFiles } from "../files/message-files.js";
 import { MessageText } from "../messages/message-text.js";
-import { UserAvatar } from "../ui/avatar.js";
+import { AssistantMark, UserAvatar } from "../ui/avatar.js";
 import { isolated } from "../ui/bidi.js";
 import { LoadStatus, useLoaded } from "../ui/loaded.js";
 import { useStore } from "../ui/observable.js";
@@ -70,6 +70,7 @@ function Original({ original, forward }: { original: ForwardedMessage; forward: 
         <UserAvatar user={sender_id} fallback={sender} />
         <strong>
           <bdi>{name}</bdi>
+          <AssistantMark name={original.assistant} />
         </strong>
         <time dateTime={sent_at}>
           {dayOf(sent_at)} {timeOf(sent_at)}

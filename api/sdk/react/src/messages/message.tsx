@@ -7,8 +7,9 @@ import { useUi } from "../context/ui.js";
 import { MessageFiles } from "../files/message-files.js";
 import { commentOf } from "../forwards/mark.js";
 import { PersonButton } from "../people/person-button.js";
-import { UserAvatar } from "../ui/avatar.js";
+import { AssistantMark, UserAvatar } from "../ui/avatar.js";
 import { Icon } from "../ui/icons.js";
+import { lazy } from "../ui/lazy.js";
 import { isEncrypted } from "./encrypted.js";
 import { LinkPreview, hasLinkPreview } from "./link-preview.js";
 import { MessageActions } from "./message-actions.js";
@@ -19,6 +20,8 @@ import { Reactions } from "./reactions.js";
 import type { Row } from "./rows.js";
 import { StreamStatus } from "./stream-status.js";
 import { ThreadBadges } from "./thread-badges.js";
+
+const Buttons = lazy(async () => (await import("../buttons/buttons.js")).Buttons);
 
 export interface MessageProps extends Row {
   room: Room;
@@ -71,7 +74,8 @@ export function Message(properties: MessageProps): ReactNode {
             <PersonButton user={properties.senderId} isTabStop={properties.isActive}>
               <strong title={`@${message.sender}`}>{name}</strong>
             </PersonButton>{" "}
-            {properties.person?.bot && <small className="qr-bot">{t.bot}</small>}{" "}
+            {properties.person?.bot && <small className="qr-bot">{t.bot}</small>}
+            {isStored && <AssistantMark name={message.assistant} />}{" "}
             <time dateTime={message.sent_at} title={fullTimeOf(message.sent_at)}>
               {isTarget && `${dayOf(message.sent_at)} `}
               {timeOf(message.sent_at)}
@@ -97,6 +101,7 @@ export function Message(properties: MessageProps): ReactNode {
       {isStored && !isRedacted && <StreamStatus room={room} message={message} repliedTo={properties.repliedTo} />}
       {isStored && !isRedacted && hasLinkPreview(message) && <LinkPreview room={room} message={message} />}
       {message.files && <Files files={message.files} />}
+      {isStored && message.buttons && <Buttons room={room} message={message} />}
       {message.state === "pending" && <span className="qr-pending" role="img" aria-label={t.sending} />}
       {message.state === "failed" && (
         <p className="qr-problem" role="alert">

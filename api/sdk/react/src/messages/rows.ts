@@ -20,6 +20,8 @@ export interface Row {
   readonly isGrouped: boolean;
 }
 
+const assistantOf = (message: RoomMessage) => (message.state === "sent" ? message.assistant : undefined);
+
 /** Lays out messages as rows. `readTo` is the last read seq; without it, no message is marked as new. */
 export function rowsOf(messages: readonly RoomMessage[], me: number, readTo?: number): readonly Row[] {
   let before: { at: Date; senderId: number | undefined; message: RoomMessage } | undefined;
@@ -35,6 +37,7 @@ export function rowsOf(messages: readonly RoomMessage[], me: number, readTo?: nu
       && !isNewDay
       && !isFirstNew
       && before.senderId === senderId
+      && assistantOf(before.message) === assistantOf(message)
       && (before.message.kind === "system") === (message.kind === "system")
       && at.getTime() - before.at.getTime() < GROUP_MS;
     before = { at, senderId, message };

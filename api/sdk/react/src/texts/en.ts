@@ -136,6 +136,7 @@ const released = {
   chat: "Chat",
   noRooms: "You are in no room yet.",
   bot: "Bot",
+  viaAssistant: "via assistant",
   writing: "Still being written",
   stop: "Stop",
   interrupted: "This message was interrupted.",

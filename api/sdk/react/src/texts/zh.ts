@@ -138,6 +138,7 @@ export const zh: Texts = {
   chat: "聊天",
   noRooms: "你还没有加入聊天室。",
   bot: "机器人",
+  viaAssistant: "通过助手",
   writing: "正在生成",
   stop: "停止",
   interrupted: "此消息已中断。",

@@ -88,7 +88,7 @@ export function UserName({ user }: { user: string }): ReactNode {
 }
 
 /** Shows the display name and the user name of a message's sender. */
-export function SenderName({ message }: { message: Pick<Message, "sender" | "sender_id"> }): ReactNode {
+export function SenderName({ message }: { message: Pick<Message, "sender" | "sender_id" | "assistant"> }): ReactNode {
   const { nameOf, clearNameOf } = useUi();
   const [name, full] = [nameOf(message.sender_id, message.sender), clearNameOf(message.sender_id, message.sender)];
   const end = full === name ? name.length : isolated(name).length;
@@ -97,7 +97,23 @@ export function SenderName({ message }: { message: Pick<Message, "sender" | "sen
       {full.slice(0, end)}
       <span className="qr-user-name">{full.slice(end)}</span>
       <BotMark user={message.sender_id} />
+      <AssistantMark name={message.assistant} />
     </strong>
+  );
+}
+
+/** Names the assistant that wrote a message for its sender. It goes directly after the sender's name. */
+export function AssistantMark({ name }: { name: string | undefined }): ReactNode {
+  const { t } = useUi();
+  return (
+    name !== undefined && (
+      <>
+        {" "}
+        <small className="qr-bot qr-assistant">
+          {t.viaAssistant} <bdi>{name}</bdi>
+        </small>
+      </>
+    )
   );
 }
 

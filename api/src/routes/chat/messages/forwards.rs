@@ -5,11 +5,13 @@ use http::StatusCode;
 use quorate_client::wire;
 use quorate_state_machine::chat::messages::forwards::ForwardMessage;
 use quorate_state_machine::chat::messages::forwards::reading::{GetForwarded, Original};
+use quorate_state_machine::chat::messages::forwards::restoring::{FINGERPRINTS_MAX, RestoreForward};
 use quorate_state_machine::engine::apply::SendResponse;
-use quorate_state_machine::{Code, Command, Seq};
+use quorate_state_machine::{Code, Command, Revision, Seq};
 use serde::Deserialize;
 
 use crate::http::json::bodies::BatchPost;
+use crate::http::json::lists::List;
 use crate::http::json::{OnlyObject, non_null};
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
@@ -40,6 +42,16 @@ pub(crate) fn routes(table: Table) -> Table {
             ),
             get,
         )
+        .add(
+            Operation::new(wire::RESTORE_FORWARD, "Make an imported message a forward again")
+                .description(
+                    "For admins. `quorate backup restore --room` calls it. Returns 409 if the forward would show \
+                     anything that the fingerprints do not name. Does nothing if the message has an original already.",
+                )
+                .no_content()
+                .errors(&[Code::Forbidden, Code::Conflict]),
+            restore,
+        )
 }
 
 /// The bounded form of [`wire::NewForward`].
@@ -56,7 +68,9 @@ async fn forward(call: Call) -> Result<Response, Problem> {
     let comment = MessagesToSend::one(comment.map(|it| it.0).unwrap_or_default())?;
     let intent = call.write_intent()?;
     let Command::SendMessages(send) = comment.into_command(call.name("room")?)? else {
-        return Err(Problem::bad_request("comment: a forward cannot be streaming"));
+        return Err(Problem::bad_request(
+            "comment: a forward takes neither `streaming` nor `buttons`",
+        ));
     };
     let command = ForwardMessage {
         send,
@@ -68,6 +82,29 @@ async fn forward(call: Call) -> Result<Response, Problem> {
         unreachable!("a forward is no batch");
     };
     Ok(reply::json(StatusCode::CREATED, &sending::render_sent(sent))?.with_commit(&committed))
+}
+
+/// The bounded form of [`wire::RestoredForward`].
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct RestoredForward {
+    #[serde(default, deserialize_with = "non_null")]
+    original: Option<OnlyObject<wire::MessagePlace>>,
+    #[serde(default)]
+    text_rev: u64,
+    known: List<String, FINGERPRINTS_MAX>,
+}
+
+async fn restore(call: Call) -> Result<Response, Problem> {
+    let body: RestoredForward = call.json()?;
+    let original = body.original.map(|it| room_and_seq(it.0)).transpose()?;
+    let command = RestoreForward {
+        room: call.name("room")?,
+        seq: call.seq("seq")?,
+        original: original.map(|(room, seq)| (room, seq, Revision(body.text_rev))),
+        known: body.known.0,
+    };
+    call.write_no_content(call.write_intent()?, command).await
 }
 
 pub(super) fn room_and_seq(message: wire::MessagePlace) -> Result<(String, Seq), Problem> {
@@ -92,6 +129,7 @@ fn show(original: Original) -> wire::ForwardedMessage {
     shown.attributes = Some(original.attributes).filter(|all| !all.is_empty());
     (shown.sender, shown.text) = (original.sender, original.text);
     (shown.sender_id, shown.sent_at) = (original.sender_id.0, format_ms(original.sent_at_ms));
+    shown.assistant = original.assistant;
     shown.files = original.files.into_iter().map(files::view).collect();
     if let Some((room, seq, thread)) = original.place {
         (shown.room, shown.seq, shown.thread) = (Some(room), Some(seq.0), thread.map(|seq| seq.0));

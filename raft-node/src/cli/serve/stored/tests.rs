@@ -59,6 +59,7 @@ fn every_setting_changes_what_is_in_force() {
         "cors-origin=https://b.test,https://c.test",
         "push-contact=mailto:ops@a.test",
         "mail-hide-text=true",
+        "mcp=true",
         "user-rate-limit=5",
         "user-rate-burst=6",
         "file-bytes-max=7",

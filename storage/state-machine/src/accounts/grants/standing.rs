@@ -52,6 +52,8 @@ kinds! {
     Digest = "digest", Mail;
     /// A membership that a login's group has given.
     LoginRoom = "login_room", OfLogin;
+    /// It renews itself without the person, so it follows the rules of a key.
+    Assistant = "assistant", Secret;
 }
 
 /// The rules that a kind follows, beside those of its sources.
@@ -297,6 +299,7 @@ impl SessionRow {
     pub(crate) fn delegation(&self) -> Delegation {
         let kind = match self.terms.0.is_key {
             true => Kind::Key,
+            false if self.assistant.0.is_some() => Kind::Assistant,
             false => Kind::Session,
         };
         Delegation::new(kind, self.user, &self.grant.0)
@@ -317,9 +320,10 @@ pub(crate) fn check_session<V: View + ?Sized>(
     // A person whose last sign-in at their login was before cluster version 7 has the default state too.
     let is_program = account.is_bot.0 || account.role.0 == UserRole::Service;
     let needs_no_login = is_program || account.password_hash.is_some() || session.grant.0.is_given();
+    let acts_alone = session.terms.0.is_key || session.assistant.0.is_some();
     if session.grant.0.sources.iter().all(needs_no_check)
         && account.standing.0.closed.is_none()
-        && (!session.terms.0.is_key || (needs_no_login && account.standing.0 == AccountState::default()))
+        && (!acts_alone || (needs_no_login && account.standing.0 == AccountState::default()))
     {
         return Ok(());
     }

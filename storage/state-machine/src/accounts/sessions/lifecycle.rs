@@ -1,6 +1,7 @@
 //! Begins, prolongs and ends sessions, for all commands that sign a user in or out.
 
 use super::apps::{self, APPS, App};
+use super::assistants::Consent;
 use super::refresh;
 use crate::accounts::bot_keys::USER_KEYS_MAX;
 use crate::accounts::grants::{self, Grant, GrantedSessionRow};
@@ -53,7 +54,7 @@ impl SessionRow {
     }
 
     /// Moves the expiry to this time, or to the session's latest end. Never shortens the session.
-    fn extend_to(&mut self, at_ms: u64) {
+    pub(super) fn extend_to(&mut self, at_ms: u64) {
         let latest_ms = self.rotation.0.latest_end_ms.unwrap_or(NEVER);
         self.expires_ms = self.expires_ms.max(at_ms.min(latest_ms));
     }
@@ -73,6 +74,8 @@ pub(crate) struct NewSession {
     /// The doubt about what the user has shown.
     pub(crate) doubt: Doubt,
     pub(crate) app: Option<App>,
+    /// Set for the session of an assistant.
+    pub(crate) consent: Option<Consent>,
 }
 
 impl NewSession {
@@ -87,6 +90,7 @@ impl NewSession {
             service: None,
             doubt: Doubt::Unproven,
             app: None,
+            consent: None,
         }
     }
 }
@@ -106,6 +110,7 @@ pub(crate) fn begin<V: View>(
         service,
         doubt,
         app,
+        consent,
     } = new;
     let account = context.read().user(user)?;
     if account.is_deleting.0 {
@@ -126,9 +131,10 @@ pub(crate) fn begin<V: View>(
         Some((token, _)) => context.read().require(at::Session { token })?.grantor,
         None => grants::grantor(context, user),
     };
-    let grant = match terms.is_key || is_given {
-        true => Grant::of_caller(context, user)?,
-        false => Since::default(),
+    let (grant, assistant) = match consent {
+        Some(Consent { grant, assistant, .. }) => (Since(grant), Some(Box::new(assistant))),
+        None if terms.is_key || is_given => (Grant::of_caller(context, user)?, None),
+        None => (Since::default(), None),
     };
     if !terms.is_key && (is_renewable || terms.is_verified) {
         grants::account::note_sign_in(context, user)?;
@@ -152,6 +158,7 @@ pub(crate) fn begin<V: View>(
         }),
         app: Since(app.filter(|_| context.version >= APPS)),
         family: Since::default(),
+        assistant: Since(assistant),
     };
     AppRefusal::Blocked.unless(!apps::is_blocked(&context.read(), &session)?)?;
     apps::note_use(context, &session);
@@ -201,6 +208,8 @@ fn make_room<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), 
             sessions.remove(index);
         }
     }
+    // Assistants are few too, and signing in must not disconnect one.
+    sessions.retain(|(_, row)| row.assistant.0.is_none());
     let mut ended = &sessions[0];
     for session in sessions.iter().filter(|(_, row)| row.terms.0.is_kept_for_push) {
         if !devices::has_device_of_session(&read, user, session.1.began)? {

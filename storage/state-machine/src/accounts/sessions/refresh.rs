@@ -159,6 +159,10 @@ impl Rules for RefreshSession {
         check_root(&context.caller)?;
         context.check_conditions(None)?;
         let mut session = require_valid(context, self.session)?;
+        // An assistant has no device whose use prolongs its session. Only an accepted token stores this.
+        if let Some(idle_ms) = session.assistant.0.as_ref().map(|it| it.idle_ms) {
+            session.extend_to(context.now_ms().saturating_add(idle_ms));
+        }
         let left_ms = session.expires_ms - context.now_ms();
         let answer = Applied::new(SessionCreated {
             user: context.read().user(session.user)?.name,

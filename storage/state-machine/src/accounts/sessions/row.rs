@@ -5,6 +5,7 @@ use crate::accounts::in_person::SessionDoubts;
 use crate::accounts::sessions::SessionTerms;
 use crate::accounts::sessions::apps::App;
 use crate::accounts::sessions::refresh::Rotation;
+use crate::engine::assistant::Assistant;
 use crate::engine::prelude::*;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -29,6 +30,7 @@ pub(crate) struct SessionRow {
     pub(crate) app: Since<7, Option<App>>,
     /// The hash of the secret with which all of the session's refresh tokens begin. The first refresh sets it.
     pub(crate) family: Since<7, Option<TokenHash>>,
+    pub(crate) assistant: Since<7, Option<Box<Assistant>>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

@@ -46,6 +46,10 @@ impl TypedQuery for ListMentions {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         true
     }
@@ -96,6 +100,10 @@ impl TypedQuery for ListFollowed {
     type Answer = ListPage<Thread, Cursor>;
 
     fn is_for_apps() -> bool {
+        true
+    }
+
+    fn is_for_assistants() -> bool {
         true
     }
 
@@ -237,7 +245,7 @@ fn merge<F, T>(
     };
     // Each room has one entry, under its newest message that is not yet listed.
     let mut queue = BTreeMap::new();
-    for id in read.listed_rooms(who.id)? {
+    for id in read.listed_rooms(who.id)?.into_iter().filter(|id| who.reaches(*id)) {
         let (Some(tail), Some(member)) = (
             read.row(at::RoomTail { room: id })?,
             read.member(id, who.id, &who.name)?,

@@ -37,6 +37,10 @@ impl TypedQuery for LookUpMentions {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         true
     }

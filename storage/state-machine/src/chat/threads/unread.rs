@@ -225,6 +225,10 @@ impl TypedQuery for ListUnreadThreads {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         true
     }

@@ -24,6 +24,10 @@ impl TypedQuery for GetWideScope {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         self.own.may_take_long()
     }

@@ -32,6 +32,10 @@ impl TypedQuery for GetSuggestedRooms {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         !self.suggested.is_empty()
     }
@@ -47,7 +51,7 @@ impl TypedQuery for GetSuggestedRooms {
             let Some(row) = read.row(at::Room { room })? else {
                 continue;
             };
-            if !listing::is_in_directory(read, room, &row)? {
+            if !who.reaches(room) || !listing::is_in_directory(read, room, &row)? {
                 continue;
             }
             if items.len() == self.limit as usize {
@@ -97,6 +101,10 @@ impl<F: Fn(&str, &str) -> bool + Send> TypedQuery for FilterRooms<F> {
     type Answer = ListPage<Room>;
 
     fn is_for_apps() -> bool {
+        true
+    }
+
+    fn is_for_assistants() -> bool {
         true
     }
 

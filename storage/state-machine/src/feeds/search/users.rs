@@ -46,6 +46,10 @@ impl TypedQuery for GetSuggestedUsers {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         !self.suggested.is_empty()
     }
@@ -103,6 +107,7 @@ impl SharedRooms {
             // Deleting a very large room may leave rows in its members' room indexes.
             rooms.extend(read.row(at::RoomTail { room })?.map(|tail| (tail.members, room)));
         }
+        rooms.retain(|(_, room)| who.reaches(*room));
         rooms.sort_unstable();
         let (mut members, mut large, mut total) = (BTreeSet::from([who.id]), Vec::new(), 0);
         for (count, room) in rooms {

@@ -3,10 +3,14 @@
 //!
 //! List only what a person does while chatting. Never list what acts after the app's session has ended, or what changes
 //! another session or a way to sign in. The commands that a listed one runs are not checked again.
+//!
+//! An assistant is an app with a shorter list, and its queries override `is_for_assistants`.
 
 use crate::accounts::confirmation;
 use crate::accounts::sessions::apps::APPS;
 use crate::chat::messages::clear_text::IfUnencrypted;
+use crate::chat::messages::{KIND_DEFAULT, NewMessage};
+use crate::engine::assistant::Assistant;
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
 use crate::lists::refusals::apps::AppRefusal;
@@ -19,6 +23,9 @@ pub(crate) fn check_command<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     command: &Command,
 ) -> Result<(), Stop> {
+    if let Some(assistant) = &who.assistant {
+        return check_assistant(assistant, command);
+    }
     if !who.is_app || is_chat(command) || read.version()? < APPS {
         return Ok(());
     }
@@ -42,6 +49,9 @@ pub(crate) fn check_query<Q: TypedQuery>(
     read: &Reader<'_, dyn View + '_>,
     who: &AuthenticatedCaller,
 ) -> Result<(), Stop> {
+    if who.assistant.is_some() {
+        return AppRefusal::NotForAssistants.unless(Q::is_for_assistants());
+    }
     AppRefusal::OnlyChat.unless(Q::is_for_apps() || !who.is_app || read.version()? < APPS)
 }
 
@@ -55,6 +65,22 @@ fn has_person<V: View + ?Sized>(read: &Reader<'_, V>, who: &AuthenticatedCaller)
     Ok(!confirmation::is_oauth_app(read, who)? && devices::is_confirmed(read, who)?)
 }
 
+/// The commands find their rooms through the gate, which hides those that the assistant was not given.
+fn check_assistant(assistant: &Assistant, command: &Command) -> Result<(), Stop> {
+    // Clients show other kinds without their sender, and a file may come from another room.
+    let is_text = |it: &NewMessage| it.kind.as_deref().is_none_or(|kind| kind == KIND_DEFAULT) && it.files.0.is_empty();
+    AppRefusal::NotForAssistants.unless(match command {
+        Command::EndSession(_) | Command::NoteKeyUse(_) => return Ok(()),
+        Command::SendMessages(it) | Command::IfUnencrypted(IfUnencrypted::Send(it)) => {
+            !it.batch && it.messages.iter().all(is_text)
+        }
+        Command::React(_) => true,
+        Command::OpenDirect(_) => assistant.rooms.is_none(),
+        _ => false,
+    })?;
+    AppRefusal::OnlyReading.unless(assistant.may_write)
+}
+
 fn is_chat(command: &Command) -> bool {
     match command {
         // Messages and files.
@@ -64,6 +90,8 @@ fn is_chat(command: &Command) -> bool {
         | Command::RedactMessage(_)
         | Command::StartStreaming(_)
         | Command::ForwardMessage(_)
+        | Command::SendButtons(_)
+        | Command::PressButton(_)
         | Command::Checkpoint(_)
         | Command::RequestStop(_)
         | Command::React(_)
@@ -73,7 +101,11 @@ fn is_chat(command: &Command) -> bool {
         | Command::ReportMessage(_)
         | Command::SendEvent(_)
         | Command::IfUnencrypted(
-            IfUnencrypted::Send(_) | IfUnencrypted::Stream(_) | IfUnencrypted::Edit(_) | IfUnencrypted::Update(_),
+            IfUnencrypted::Send(_)
+            | IfUnencrypted::Stream(_)
+            | IfUnencrypted::Edit(_)
+            | IfUnencrypted::Update(_)
+            | IfUnencrypted::Buttons(_),
         )
         | Command::AddFile(_)
         | Command::KeepUpload(_)

@@ -14,13 +14,19 @@ pub enum AppRefusal {
     DeviceOfOther,
     OnlyAdmins,
     TooManyBlocks,
+    NotForAssistants,
+    OnlyReading,
+    TooManyAssistants,
+    NoSuchAssistant,
 }
 
 impl AppRefusal {
     pub(crate) fn code(self) -> Code {
         match self {
             Self::OnlyChat | Self::Blocked | Self::DeviceOfOther | Self::OnlyAdmins => Code::Forbidden,
-            Self::TooManyBlocks => Code::Conflict,
+            Self::NotForAssistants | Self::OnlyReading => Code::Forbidden,
+            Self::TooManyBlocks | Self::TooManyAssistants => Code::Conflict,
+            Self::NoSuchAssistant => Code::NotFound,
         }
     }
 
@@ -31,6 +37,10 @@ impl AppRefusal {
             Self::DeviceOfOther => "this device belongs to another app: sign in as a new device",
             Self::OnlyAdmins => "only admins may list and block apps",
             Self::TooManyBlocks => "too many apps are blocked: unblock one first",
+            Self::NotForAssistants => "an assistant may not do that",
+            Self::OnlyReading => "this assistant may only read: connect it again, and allow it to write",
+            Self::TooManyAssistants => "you have connected too many assistants: disconnect one first",
+            Self::NoSuchAssistant => "you have no such assistant",
         }
     }
 

@@ -1,6 +1,9 @@
 //! Sign-in by OAuth 2.0: a user approves an app in the chat page, and the app redeems a code for a device's session.
 //!
 //! The rules know a code only by its hash. That hash also covers the client, its redirect URI and its PKCE challenge.
+//! The code of an [assistant](assistants) gives a session without a device, and needs no Matrix API.
+
+pub(crate) mod assistants;
 
 use super::{EditDevices, LABEL_PREFIX, session_label};
 use crate::accounts::confirmation::CONFIRMED_MS;
@@ -8,6 +11,7 @@ use crate::accounts::factors;
 use crate::accounts::issuers::logout;
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::apps::App;
+use crate::accounts::sessions::assistants::{Consent, check_count};
 use crate::accounts::sessions::refresh::{self, NewPair};
 use crate::accounts::sessions::row::SessionRow;
 use crate::accounts::sessions::{self, NewSession};
@@ -27,7 +31,7 @@ const UNUSED_CODES_MAX: usize = 8;
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct AppCodesRow(pub(crate) Vec<AppCode>);
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AppCode {
     pub(crate) hash: TokenHash,
     /// The session of the page in which the user agreed.
@@ -35,6 +39,30 @@ pub struct AppCode {
     expires_ms: u64,
     /// The key of the session that the code has given.
     pub given: Option<TokenHash>,
+    /// Set for the code of an assistant, until it is used.
+    consent: Since<7, Option<Consent>>,
+}
+
+/// Returns the user's code with this hash. It may be used or expired. Root only.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FindCode(pub UserId, pub TokenHash);
+
+impl TypedQuery for FindCode {
+    type Answer = Option<AppCode>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Option<AppCode>, Stop> {
+        PrivilegedAction::SignIn.only_if(who.is_root())?;
+        let codes = read.row(at::AppCodes { user: self.0 })?.unwrap_or_default();
+        Ok(codes.0.into_iter().find(|code| code.hash == self.1))
+    }
 }
 
 /// Marks a session that began with a password or a passkey, although its user also has an issuer.
@@ -100,7 +128,7 @@ impl Rules for Approve {
         matrix::begin(context)?;
         let (user, approver) = (context.caller.id, check_approver(context)?);
         match self {
-            Self::Code(hash) => add_code(context, hash, approver)?,
+            Self::Code(hash) => add_code(context, hash, approver, None)?,
             Self::DeleteDevice(id) => return EditDevices::Delete(vec![id]).apply(context),
             Self::ResetKeys(id) => allow_reset(context, id.as_deref())?,
         }
@@ -130,7 +158,12 @@ fn check_approver<V: View>(context: &Context<'_, V>) -> Result<TokenHash, Stop> 
     }
 }
 
-fn add_code<V: View>(context: &mut Context<'_, V>, hash: TokenHash, approver: TokenHash) -> Result<(), Fatal> {
+fn add_code<V: View>(
+    context: &mut Context<'_, V>,
+    hash: TokenHash,
+    approver: TokenHash,
+    consent: Option<Consent>,
+) -> Result<(), Fatal> {
     let (read, user, now_ms) = (context.read(), context.caller.id, context.now_ms());
     let mut codes = read.row(at::AppCodes { user })?.unwrap_or_default().0;
     if codes.iter().all(|code| code.hash != hash) {
@@ -139,6 +172,7 @@ fn add_code<V: View>(context: &mut Context<'_, V>, hash: TokenHash, approver: To
             approver,
             expires_ms: now_ms.saturating_add(CODE_TTL_MS),
             given: None,
+            consent: Since(consent),
         });
     }
     let (mut kept, mut unused) = (Vec::new(), 0);
@@ -202,6 +236,7 @@ pub struct RedeemCode {
     pub code: TokenHash,
     /// The hash of the client's id.
     pub client: TokenHash,
+    /// The code of an assistant ignores this and `app`.
     pub device: String,
     /// The key of the new session.
     pub session: TokenHash,
@@ -238,8 +273,9 @@ impl Rules for RedeemCode {
         match code.given.replace(self.session) {
             None => {
                 let approver = sessions::require_valid(context, code.approver)?;
+                let consent = code.consent.0.take();
                 context.put_invisible(at::AppCodes { user }, &codes);
-                self.begin(context, approver)?;
+                self.begin(context, approver, consent)?;
             }
             Some(given) if given == self.session => {}
             Some(_) => return Err(AccountRefusal::AlreadyUsed.into()),
@@ -253,7 +289,12 @@ impl Rules for RedeemCode {
 }
 
 impl RedeemCode {
-    fn begin<V: View>(&self, context: &mut Context<'_, V>, approver: SessionRow) -> Result<(), Stop> {
+    fn begin<V: View>(
+        &self,
+        context: &mut Context<'_, V>,
+        approver: SessionRow,
+        consent: Option<Consent>,
+    ) -> Result<(), Stop> {
         let (read, user, began) = (context.read(), self.user, approver.began);
         let account = read.user(user)?;
         let is_own_sign_in = match has_identity(&read, user)? {
@@ -262,9 +303,15 @@ impl RedeemCode {
         };
         // Access that another system has given ends when that system said.
         let latest_end_ms = (!is_own_sign_in || !approver.logins.0.is_empty()).then_some(approver.expires_ms);
-        let mut new = NewSession::new(self.session, Some(session_label(&self.device)), self.ttl_ms);
-        new.is_renewable = true;
-        new.app.clone_from(&self.app.0);
+        let (label, app) = match &consent {
+            Some(consent) => {
+                check_count(context, user)?;
+                (assistants::LABEL.to_owned(), Some(consent.app.clone()))
+            }
+            None => (session_label(&self.device), self.app.0.clone()),
+        };
+        let mut new = NewSession::new(self.session, Some(label), self.ttl_ms);
+        (new.is_renewable, new.app, new.consent) = (consent.is_none(), app, consent);
         sessions::begin(context, ResolvedUser::of(user, account), new)?;
         logout::set(context, self.session, approver.logins.0)?;
         refresh::start(context, self.session, self.pair, Some(self.client), latest_end_ms)

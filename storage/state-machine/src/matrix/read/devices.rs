@@ -10,7 +10,6 @@ use crate::engine::prelude::*;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::devices::cross_signing::{self, SigningKeys};
 use crate::matrix::devices::key_backup::{BackupKey, BackupKeyRow, BackupScope, BackupVersion};
-use crate::matrix::devices::oauth::AppCode;
 use crate::matrix::devices::to_device::ALL_SENDERS;
 use crate::matrix::devices::{self, DeviceRow};
 use crate::matrix::pushers::Pusher;
@@ -106,13 +105,6 @@ impl Snapshot<'_> {
     #[doc(hidden)]
     pub fn has_invite_links(&self) -> Result<bool, Fatal> {
         Ok(self.read.first(&KeyGroup::all::<at::InviteLink>())?.is_some())
-    }
-
-    /// Returns the user's OAuth code with this hash. It may be used or expired.
-    #[doc(hidden)]
-    pub fn app_code(&self, user: UserId, hash: TokenHash) -> Result<Option<AppCode>, Fatal> {
-        let codes = self.read.row(at::AppCodes { user })?.unwrap_or_default();
-        Ok(codes.0.into_iter().find(|code| code.hash == hash))
     }
 
     pub fn sign_in_methods(&self) -> Result<SignInMethods, Fatal> {

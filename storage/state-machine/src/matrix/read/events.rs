@@ -11,6 +11,7 @@ use crate::access::pinned;
 use crate::access::room_state::{Relation, StoredContent, TimelineRow, Transaction, parse};
 use crate::accounts::blocks;
 use crate::chat::history::visibility;
+use crate::chat::messages::buttons;
 use crate::chat::messages::formatting::{Dialect, dialect_of};
 use crate::chat::messages::forwards::reading::quotation;
 use crate::engine::prelude::*;
@@ -417,10 +418,12 @@ impl RoomView<'_> {
             {
                 event.dialect = dialect_of(&message);
                 event.content = self.edit_content((seq, &message), point, event.content)?;
-                if let Some(quoted) = quotation(&self.snapshot.read, &self.snapshot.who, (room, seq), &message)? {
+                let added = self.added_lines(seq, &message)?;
+                if let Some(quoted) = added.or_else(|| message.assistant.0.as_ref().map(|_| String::new())) {
                     let mut edit = parse(&event.content);
                     if let Some(new_content) = edit.get_mut("m.new_content").filter(|it| it.is_object()) {
                         let text = format!("{}{quoted}", new_content["body"].as_str().unwrap_or_default());
+                        let text = messages::with_assistant(&message, &text).unwrap_or(text);
                         messages::set_text(new_content, &text);
                     }
                     event.content = edit.to_string();
@@ -433,6 +436,14 @@ impl RoomView<'_> {
             return Ok(Vec::new());
         }
         Ok(vec![event])
+    }
+
+    /// Returns what follows the text of a message: the quotation of a forward, and the labels of the present buttons.
+    fn added_lines(&self, seq: Seq, row: &MessageRow) -> Result<Option<String>, Fatal> {
+        let quoted = quotation(&self.snapshot.read, &self.snapshot.who, (self.id, seq), row)?;
+        // A caller who has left may not read what was written since.
+        let labels = buttons::matrix_line(row)?.filter(|_| self.history.reaches(Point::before(row.rev)));
+        Ok(quoted.into_iter().chain(labels).reduce(|first, second| first + &second))
     }
 
     /// Converts a row that has its own content, and leaves out the parts that are not for the caller.
@@ -512,9 +523,11 @@ impl RoomView<'_> {
                     Some(OriginalRow::Text(first)) => self.text_for_earlier_ones(&row)?.unwrap_or(first),
                     _ => text,
                 };
-                let quoted = quotation(read, &self.snapshot.who, (room, seq), &row)?;
+                let quoted = self.added_lines(seq, &row)?;
                 let with_quotation = quoted.map(|quoted| format!("{text}{quoted}"));
                 let text = with_quotation.as_deref().unwrap_or(text);
+                let with_assistant = messages::with_assistant(&row, text);
+                let text = with_assistant.as_deref().unwrap_or(text);
                 if let Some(content) = messages::bare_content(&row, text) {
                     event.content = content;
                     return Ok(vec![event]);

@@ -18,7 +18,7 @@ use quorate_state_machine::{
 use super::Counting;
 use crate::no_panic::{Start, chapters, find_starts};
 use crate::scripts::envelope;
-use crate::world::{World, create_user, root, send_text};
+use crate::world::{World, create_user, is_long_run, root, send_text};
 
 /// A command may take this many times its estimate.
 const TOLERANCE: usize = 4;
@@ -32,7 +32,7 @@ const GROWING: &[&str] = &[
     "CreateSession OpenSession OpenServiceSession SignInAs SignInWithIssuer SignInWithLogin SignInWithFactor",
     "RedeemLoginToken RedeemCode RefreshSession EndSession EndOneSession EndLogins Approve PutAppService PutBridge",
     "SetPassword ChangePassword EditDevices EditPusher UploadKeys PutSigningKeys AddSignatures",
-    "BlockApp",
+    "BlockApp DisconnectAssistant",
     // With the members of a room.
     "DeleteRoom Undelete",
     // With the store.
@@ -44,7 +44,8 @@ const GROWING: &[&str] = &[
 /// The further commands that grow with invitations, sessions or hooks.
 const GROWING_WITH_EXTRAS: &[&str] = &[
     "BlockUser PutAccountData PutHook ChangePasswordKeepingDevices AddKey RevokeKey RevokeKeyAndGrants MarkImported",
-    "UnlinkIdentity NoteRefusedLogin LapseLogin EndAccess",
+    // It ends the sessions themselves, like a new password.
+    "EndAccess",
 ];
 /// The estimate of an everyday command is for its usual case. If it may grow, it is held against this one.
 const GROWING_COST_MIN: usize = 200;
@@ -56,7 +57,7 @@ const ROW_BYTES: usize = 4 << 10;
 const WITH_LARGE_VALUES: &[(&str, usize)] = &[
     // They read their message twice, and may write it.
     (
-        "RedactMessage PinMessage React ReportMessage ForwardMessage IfUnencrypted",
+        "RedactMessage PinMessage React ReportMessage",
         3 * (TEXT_BYTES_MAX + MESSAGE_ATTRIBUTES_BYTES_MAX),
     ),
     // It writes the power levels.
@@ -108,9 +109,8 @@ fn commands_that_only_a_limit_bounds_are_heavy() {
 
 #[test]
 fn no_command_outgrows_its_cost() {
-    let is_long = std::env::var_os("QUORATE_TEST_LONG").is_some();
-    check(if is_long { [70, 140] } else { [1, 6] }, more_chat, GROWING, &[]);
-    if is_long {
+    check(if is_long_run() { [70, 140] } else { [1, 6] }, more_chat, GROWING, &[]);
+    if is_long_run() {
         // Fewer than eight invitations are counted by reading them.
         // `RaiseVersion` starts at version 1, which refuses the extras. It reads none of them.
         check(
@@ -126,10 +126,9 @@ fn no_command_outgrows_its_cost() {
 fn no_command_outgrows_its_cost_with_the_largest_values() {
     let (chapters, mut offenders) = (chapters(VERSION_MAX), Vec::new());
     let mut starts = find_starts(&chapters);
-    let is_long = std::env::var_os("QUORATE_TEST_LONG").is_some();
     for &name in Command::NAMES
         .iter()
-        .filter(|name| is_long || EVERYDAY.split(' ').any(|it| it == **name))
+        .filter(|name| is_long_run() || EVERYDAY.split(' ').any(|it| it == **name))
     {
         let mut examples = starts.remove(name).unwrap_or_default();
         examples.sort_by_cached_key(|it| Reverse(rows(&it.world, it.chapter[it.at].0, &it.chapter[it.at].1)));

@@ -7,7 +7,7 @@ use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::policy::erasure_and_logins::{SelfErasure, UpdateWholePolicy};
 use quorate_state_machine::policy::look_alikes::CheckSignUpNames;
 use quorate_state_machine::policy::strict::UpdateStrictPolicy;
-use quorate_state_machine::policy::{GetPolicy, Preset, UpdatePolicy};
+use quorate_state_machine::policy::{GetPolicy, Preset, UpdatePolicy, UserSearch};
 use quorate_state_machine::{
     AllowPassword, BlockUser, Caller, CheckPasswordToken, Command, CreateSession, CreateUser, DeleteUser,
     EndOneSession, EndSession, FindUsers, GetData, GetPasswordHash, GetUser, Identity, LinkIdentity, ListBlocked,
@@ -240,6 +240,7 @@ fn update_policy(part: &mut Part) -> UpdatePolicy {
     update.users.messages_per_minute = part.number("messages").map(Some);
     update.users.bytes_per_day = part.number("bytes").map(Some);
     update.users.passwords = part.take("passwords").map(|it| it == "true");
+    update.users.find_users = part.take("shared_rooms").map(|_| UserSearch::SharedRooms);
     update.admin_second_factor = part.take("admin_second_factor").map(|_| true);
     update.guest_issuers = part.take("guest_issuer").map(|issuer| vec![issuer]);
     update

@@ -16,8 +16,8 @@ use quorate_state_machine::{
 };
 
 use super::{
-    accounts, backups, bucket_files, bus, calls, chat, consumers, enforcement, engine, erasure, examples, feeds,
-    grants, matrix, matrix_devices, moderation, push, sign_in, streaming, undo, word,
+    accounts, assistants, backups, bucket_files, bus, calls, chat, consumers, enforcement, engine, erasure, examples,
+    feeds, grants, matrix, matrix_devices, moderation, push, sign_in, streaming, undo, word,
 };
 use crate::line::{Line, Part};
 use crate::moderation::undo::undelete;
@@ -45,6 +45,7 @@ const COMMAND_VERBS: &[ParseCommand] = &[
     moderation::command,
     push::command,
     sign_in::command,
+    assistants::command,
     streaming::command,
     undo::command,
     backups::command,
@@ -67,6 +68,7 @@ const QUERY_VERBS: &[RunQuery] = &[
     moderation::query,
     push::query,
     sign_in::query,
+    assistants::query,
     streaming::query,
     undo::query,
     backups::query,

@@ -4,6 +4,8 @@ import type { Quorate } from "../quorate.js";
 
 export type AccessEntry = ResponseOf<"get", "/v1/users/{user}/access">["access"][number];
 export type RoomAccess = Omit<ResponseOf<"get", "/v1/rooms/{room}/access">, "next_cursor">;
+export type AssistantList = ResponseOf<"get", "/v1/me/assistants">;
+export type Assistant = AssistantList["assistants"][number];
 export type Dependent = ResponseOf<"get", "/v1/users/{user}/dependents">["dependents"][number];
 export type Removal = ResponseOf<"post", "/v1/users/{user}/removal">;
 
@@ -38,6 +40,15 @@ export class AccessApi {
         return ended;
       }
     }
+  }
+
+  /** Returns the assistants that the user has connected to `/mcp`, and the URL to give to another one. */
+  assistants(options: CallOptions = {}): Promise<AssistantList> {
+    return this.#quorate.get("/v1/me/assistants", options);
+  }
+
+  async disconnectAssistant(assistant: number, options: CallOptions = {}): Promise<void> {
+    await this.#quorate.delete("/v1/me/assistants/{assistant}", { ...options, path: { assistant } });
   }
 
   /** Returns all that leads into the room. For its owners and for admins. */

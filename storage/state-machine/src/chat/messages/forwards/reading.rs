@@ -26,8 +26,11 @@ pub struct Original {
     /// Whether an edit has replaced `text` since.
     pub(crate) is_replaced: bool,
     pub sender: String,
+    pub assistant: Option<String>,
     pub sent_at_ms: u64,
     pub text: String,
+    /// After an edit, `text` is the first earlier text from this revision on.
+    pub text_rev: Revision,
     /// Only the attributes that say how to show the text.
     pub attributes: Map<String, Value>,
     pub files: Vec<File>,
@@ -108,8 +111,10 @@ fn original_of<V: View + ?Sized>(read: &Reader<'_, V>, reference: &ForwardRow) -
         sender_id: row.sender,
         is_replaced,
         sender: row.sender_name,
+        assistant: row.assistant.0,
         sent_at_ms: row.sent_at_ms,
         text,
+        text_rev: reference.text_rev,
         attributes,
         files: existing,
         place: None,
@@ -117,7 +122,7 @@ fn original_of<V: View + ?Sized>(read: &Reader<'_, V>, reference: &ForwardRow) -
 }
 
 /// Returns what the reference shows to a reader of its forward.
-fn shown_to<V: View + ?Sized>(
+pub(super) fn shown_to<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
     reference: ForwardRow,
@@ -179,6 +184,10 @@ impl TypedQuery for GetForwarded {
         true
     }
 
+    fn is_for_assistants() -> bool {
+        true
+    }
+
     fn may_take_long(&self) -> bool {
         false
     }
@@ -210,7 +219,10 @@ pub(crate) fn quotation<V: View + ?Sized>(
         let whole = original.text.trim_end_matches(LAST_LINE).trim_end();
         let text = &whole[..whole.floor_char_boundary(QUOTED_BYTES_MAX)];
         let cut = if text.len() < whole.len() { "…" } else { "" };
-        lines.push(format!("{} wrote:", original.sender));
+        lines.push(match &original.assistant {
+            Some(name) => format!("{} wrote via assistant {name}:", original.sender),
+            None => format!("{} wrote:", original.sender),
+        });
         lines.extend(format!("{text}{cut}").lines().map(str::to_owned));
         let names = original
             .files
