@@ -11,6 +11,7 @@
 //! - `http::operation` declares each route's contract, from which `openapi` generates `/openapi.json` and `/docs`.
 //! - `http::middleware` is the middleware around every request: request id, limits, body, headers and log line.
 //! - `http::request` parses the headers, path and query.
+//! - `mcp` offers some of the routes to assistants, as tools.
 //! - [`server`] handles the sockets.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
@@ -18,6 +19,7 @@
 mod app;
 mod bus;
 mod http;
+mod mcp;
 mod openapi;
 mod released;
 mod render;
@@ -30,6 +32,8 @@ pub use crate::released::*;
 #[doc(hidden)]
 pub use crate::routes::cluster::status::render_cluster;
 pub use crate::routes::router;
+#[doc(hidden)]
+pub use crate::routes::router_of;
 pub use crate::server::{serve, serve_tls, serve_with};
 pub use quorate_service::auth::accounts::{Accounts, SESSION_TTL_MS};
 pub use quorate_service::auth::issuers::{Issuer, JwtAlgorithm, KeySource, check_keys_url};

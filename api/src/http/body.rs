@@ -24,10 +24,12 @@ pub(crate) struct Streamed {
 pub(crate) async fn read(
     body: &mut Body,
     declared_bytes: Option<u64>,
+    bytes_max: usize,
     app: &Service,
     parts: &Parts,
 ) -> Result<Received, Problem> {
-    let (claimed, bytes_max) = (|| credentials::claimed(app, &parts.headers), app.limits.body_bytes_max);
+    let claimed = || credentials::claimed(app, &parts.headers);
+    let bytes_max = bytes_max.min(app.limits.body_bytes_max);
     Ok(body::read(
         body,
         declared_bytes,

@@ -89,9 +89,11 @@ pub(crate) fn noted(service: &Service, headers: &HeaderMap) -> Option<token::Not
     service.noted(token)
 }
 
-/// Returns the caller that the headers name, before it is verified.
+/// Returns the caller that the headers name, before it is verified. It only says whose limits apply, so it can also be
+/// an assistant.
 pub(crate) fn claimed(service: &Service, headers: &HeaderMap) -> Option<Caller> {
-    caller(&service.accounts, headers).ok()?.ok()
+    let caller = caller(&service.accounts, headers).ok().and_then(Result::ok);
+    caller.or_else(|| quorate_service::auth::assistants::claimed(service, headers))
 }
 
 /// [`Service::rate_key`] for the caller that the headers name.

@@ -83,7 +83,11 @@ pub(crate) async fn handle(
     };
     let counted = count_response(&app, &meta, response).await;
     let mut response = counted.unwrap_or_else(|problem| problem.into_response(&meta.request_id()));
-    if response.status() == StatusCode::UNAUTHORIZED && meta.has_token {
+    let is_bare = |challenge: &HeaderValue| challenge == "Bearer";
+    if response.status() == StatusCode::UNAUTHORIZED
+        && meta.has_token
+        && response.headers().get(header::WWW_AUTHENTICATE).is_none_or(is_bare)
+    {
         // RFC 6750, section 3.1.
         let challenge = HeaderValue::from_static("Bearer error=\"invalid_token\"");
         response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);
@@ -136,7 +140,7 @@ async fn admit(
         }
         RouteKind::Write(rule) => {
             media_type::check(&parts.headers, rule, body.is_end_stream())?;
-            body::read(body, meta.declared_bytes, app, &parts).await?
+            body::read(body, meta.declared_bytes, operation.body_bytes_max, app, &parts).await?
         }
     };
     // Take the permit only after reading, so that slow bodies cannot lock out complete requests.
@@ -175,7 +179,7 @@ async fn authenticate_before_parsing(call: &Call) -> Result<(), Problem> {
     let needs_no_caller = match call.operation.rate {
         RatePolicy::SignIn | RatePolicy::SecretUrl => true,
         RatePolicy::SignUp => credentials::is_sign_up(&call.app, headers),
-        RatePolicy::User | RatePolicy::UserOrLink | RatePolicy::Unlimited => false,
+        RatePolicy::User | RatePolicy::KnownUser | RatePolicy::UserOrLink | RatePolicy::Unlimited => false,
     };
     if call.body.len() <= HUGE_BYTES || needs_no_caller {
         return Ok(());

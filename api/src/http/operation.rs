@@ -48,6 +48,9 @@ pub(crate) enum BodyKind {
 pub(crate) enum RatePolicy {
     /// The caller's limit.
     User,
+    /// The caller's limit, if the node knows the caller. Anybody can use up the limit of unknown callers, and a client of
+    /// OAuth needs its 401 to get a new token.
+    KnownUser,
     Unlimited,
     /// The request has no session and proves its identity with a secret in the body. The sign-in limits apply.
     SignIn,

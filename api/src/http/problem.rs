@@ -5,7 +5,7 @@ use axum::response::Response;
 use http::StatusCode;
 use http::header::{self, HeaderName, HeaderValue};
 use quorate_client::wire::socket::SocketProblem;
-use quorate_client::wire::{LockHolder, QueuedWaiter};
+use quorate_client::wire::{LockHolder, QueuedWaiter, SearchProblem};
 use quorate_service::error::{Cause, Error, Kind};
 use quorate_service::replica::ReplicaError;
 use quorate_state_machine::{Code, Position, Rejection};
@@ -123,6 +123,7 @@ pub(crate) struct Problem {
     oldest: Option<String>,
     /// For 409 `lock_held`, the holders and waiters of the lock.
     held: Option<Box<HeldBy>>,
+    search: Option<Box<SearchProblem>>,
 }
 
 /// Who holds a lock, and who waits for it.
@@ -183,6 +184,7 @@ impl From<Error> for Problem {
             headers,
             oldest: error.oldest.map(|oldest| oldest.to_string()),
             held: None,
+            search: None,
         }
     }
 }
@@ -225,6 +227,12 @@ impl Problem {
         self
     }
 
+    /// Replaces the `WWW-Authenticate` header of a 401.
+    pub(crate) fn with_challenge(mut self, challenge: HeaderValue) -> Self {
+        self.headers.retain(|(name, _)| name != header::WWW_AUTHENTICATE);
+        self.with_header(header::WWW_AUTHENTICATE, challenge)
+    }
+
     /// Prefixes the detail with the part of the request that caused the error.
     pub(crate) fn with_prefix(mut self, part: &str) -> Self {
         self.detail = format!("{part}: {}", self.detail);
@@ -244,6 +252,11 @@ impl Problem {
 
     pub(crate) fn with_held_by(mut self, held: HeldBy) -> Self {
         self.held = Some(Box::new(held));
+        self
+    }
+
+    pub(crate) fn with_search(mut self, search: SearchProblem) -> Self {
+        self.search = Some(Box::new(search));
         self
     }
 
@@ -272,6 +285,11 @@ impl Problem {
         }
     }
 
+    /// Returns whether this is the stored answer to an earlier request with the same idempotency key.
+    pub(crate) fn is_replayed(&self) -> bool {
+        self.headers.iter().any(|(name, _)| name == IDEMPOTENCY_REPLAYED)
+    }
+
     pub(crate) fn is_lock_held(&self) -> bool {
         self.kind == Kind::Refused(Code::LockHeld)
     }
@@ -295,7 +313,7 @@ impl Problem {
     }
 
     /// Returns the wire form that HTTP responses and WebSocket frames share.
-    fn take_wire_form(&mut self, request_id: &str) -> quorate_client::wire::Problem {
+    pub(crate) fn take_wire_form(&mut self, request_id: &str) -> quorate_client::wire::Problem {
         let (status, code, title, retryable) = row(self.kind);
         quorate_client::wire::Problem {
             type_: format!("urn:quorate:problem:{code}"),
@@ -336,6 +354,7 @@ impl Problem {
                 problem: self.take_wire_form(request_id),
                 oldest: self.oldest,
                 held: self.held,
+                search: self.search,
             };
             let body = serde_json::to_vec(&body).expect("a problem holds only strings and numbers");
             let mut response = Response::new(Body::from(body));
@@ -384,4 +403,6 @@ pub(crate) struct Written {
     oldest: Option<String>,
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
     held: Option<Box<HeldBy>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    search: Option<Box<SearchProblem>>,
 }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::response::Response;
-use axum::routing::{MethodFilter, on};
+use axum::routing::{MethodFilter, any, on};
 use http::Request;
 use quorate_service::Service;
 use quorate_service::admission::concurrency::Class;
@@ -20,6 +20,7 @@ use quorate_service::config::ApiConfig;
 use quorate_service::error::Kind;
 use quorate_service::replica::SharedReplica;
 
+pub(crate) use self::chat::THREAD_REPLIES;
 use crate::app::App;
 use crate::http::cursor::{self, List};
 use crate::http::operation::Operation;
@@ -36,7 +37,13 @@ use crate::server::cors;
 /// # Panics
 /// Panics if `config.registry` already holds HTTP metrics. Each router needs its own registry.
 pub fn router(replica: SharedReplica, config: ApiConfig) -> Router {
-    build(App::new(Service::start(replica, config)))
+    router_of(Service::start(replica, config))
+}
+
+/// Like [`router`], for a service that has been started with options.
+#[doc(hidden)]
+pub fn router_of(service: Arc<Service>) -> Router {
+    build(App::new(service))
 }
 
 /// Starts the task that runs hooks, and adds the routes of every module, in the order of the OpenAPI document.
@@ -63,7 +70,7 @@ struct Table {
     app: Arc<App>,
     tag: &'static str,
     description: Arc<Description>,
-    operations: Vec<Arc<Operation>>,
+    routes: Vec<(Arc<Operation>, Handler)>,
     /// The routes that may be used in a transaction.
     steps: Vec<txn_step::Route>,
 }
@@ -75,7 +82,7 @@ impl Table {
             app,
             tag: "",
             description: Arc::default(),
-            operations: Vec::new(),
+            routes: Vec::new(),
             steps: Vec::new(),
         }
     }
@@ -111,9 +118,12 @@ impl Table {
         }
         self.router = self.router.route(
             operation.path,
-            on(method, endpoint(&self.app, Arc::clone(&operation), handler)),
+            on(
+                method,
+                endpoint(&self.app, Arc::clone(&operation), Arc::clone(&handler)),
+            ),
         );
-        self.operations.push(operation);
+        self.routes.push((operation, handler));
         self
     }
 
@@ -128,9 +138,13 @@ impl Table {
             ))
         };
         let fallback = |label| Arc::new(Operation::unmatched(label));
-        self.description.set(self.operations);
-        let router = self
-            .router
+        let operations = self.routes.iter().map(|(operation, _)| Arc::clone(operation));
+        self.description.set(operations.collect());
+        // The OpenAPI document leaves this endpoint out, because its protocol describes it.
+        let (mcp, answer) = crate::mcp::endpoint(&self.app, self.routes);
+        let mcp = any(endpoint(&self.app, Arc::new(mcp), answer));
+        let add_mcp = |router: Router, path| router.route(path, mcp.clone());
+        let router = (crate::mcp::PATHS.into_iter().fold(self.router, add_mcp))
             .method_not_allowed_fallback(endpoint(&self.app, fallback("(method not allowed)"), boxed(no_method)))
             .fallback(endpoint(&self.app, fallback("(no route)"), boxed(no_route)));
         match cors::layer(&self.app.service) {

@@ -50,6 +50,9 @@ pub(crate) fn layer(service: &Arc<Service>) -> Option<CorsLayer> {
     let service = Arc::clone(service);
     // The nodes' own origins are trusted, so that a page served by one node can fail over to another.
     let may_ask = move |origin: &HeaderValue, request: &http::request::Parts| {
+        if crate::mcp::PATHS.contains(&request.uri.path()) {
+            return crate::mcp::accepts_origin(&service, origin);
+        }
         let is_allowed = |origin| service.trusts_origin(origin) || service.is_or_was_node(origin);
         // A page whose node is forgotten can still show its user where the cluster is now.
         request.uri.path() == LIST_NODES.path || origin.to_str().is_ok_and(is_allowed)

@@ -12,6 +12,7 @@ mod contract;
 mod conventions;
 mod files;
 mod harness;
+mod mcp;
 mod memory;
 mod moderation;
 #[cfg(target_os = "linux")]

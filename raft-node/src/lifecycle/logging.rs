@@ -85,7 +85,8 @@ pub fn parse_filter(filter: Option<&str>) -> Result<EnvFilter, String> {
             filter = filter.add_directive(format!("{module}=off").parse().expect("the directive is valid"));
         }
     }
-    Ok(filter)
+    // The library of MCP logs several lines for each request, which can hold the texts of messages.
+    Ok(filter.add_directive("rmcp=off".parse().expect("the directive is valid")))
 }
 
 /// Returns a warning about a word that is neither a level nor one of our modules. `EnvFilter` takes any such word as

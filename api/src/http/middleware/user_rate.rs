@@ -2,6 +2,7 @@
 
 use http::request::Parts;
 use quorate_service::Service;
+use quorate_service::admission::rate_key::RateKey;
 use quorate_service::admission::rate_limit::Verdict;
 
 use crate::http::credentials;
@@ -14,7 +15,7 @@ pub(super) const USER_POLICY: &str = "user";
 /// Counts the request against its caller's token bucket and returns the verdict, or `None` if it is not counted here.
 pub(super) async fn verdict(service: &Service, parts: &Parts, operation: &Operation) -> Option<Verdict> {
     let is_counted = match operation.rate {
-        RatePolicy::User => true,
+        RatePolicy::User | RatePolicy::KnownUser => true,
         RatePolicy::Unlimited | RatePolicy::SignIn | RatePolicy::SecretUrl => false,
         RatePolicy::SignUp => !credentials::is_sign_up(service, &parts.headers),
         RatePolicy::UserOrLink => {
@@ -26,6 +27,9 @@ pub(super) async fn verdict(service: &Service, parts: &Parts, operation: &Operat
         return None;
     }
     let key = credentials::rate_key(service, &parts.headers).await?;
+    if operation.rate == RatePolicy::KnownUser && key == RateKey::Anonymous {
+        return None;
+    }
     service.user_rate.with_limiter(|limiter| limiter.check(&key))
 }
 

@@ -28,6 +28,7 @@ pub(super) mod team;
 mod threads;
 mod user_feed;
 
+pub(crate) use self::threads::REPLIES as THREAD_REPLIES;
 use super::Table;
 
 pub(super) fn routes(mut table: Table) -> Table {
@@ -35,6 +36,7 @@ pub(super) fn routes(mut table: Table) -> Table {
     table = members::routes(table);
     table = messages::routes(table);
     table = edits::routes(table);
+    table = messages::presses::routes(table);
     table = streaming::routes(table);
     table = messages::forwards::routes(table);
     table = messages::scheduled::routes(table);

@@ -19,7 +19,7 @@ use crate::render::message;
 use crate::routes::{Table, page_params, with_next_link};
 
 const LIST: List = List('t');
-const REPLIES: List = List('n');
+pub(crate) const REPLIES: List = List('n');
 
 const UNREAD: Parameter = Parameter::optional(
     "unread",
