@@ -41,6 +41,7 @@ FORMATS = {
     "quorate-client-id": text(128, least=1),
     "quorate-display-name": label(256, least=1),
     "quorate-title": label(1024),
+    "quorate-button-label": st.sampled_from(["Approve", "批 准"]),
     "quorate-team-name": st.sampled_from(["Acme", "茶 馆"]),
     "quorate-emoji-name": st.sampled_from(["polly", "+2", "赞"]),
     "quorate-password": text(128, least=1),

@@ -25,13 +25,14 @@ impl Object {
     }
 }
 
-/// Encodes the body that a webhook posts, a `wire::HookEvent`. Message events use the time that is stored with the
-/// message. Other events have no stored time, so they use `now_ms`.
+/// Encodes the body that a webhook posts, a `wire::HookEvent`. Messages and presses use the time that is stored with
+/// them. Other events have no stored time, so they use `now_ms`.
 pub(super) fn hook_event(change: ChangeView, now_ms: u64) -> Vec<u8> {
     let at_ms = match &change.content {
         Content::InRoom(RoomChangeBody::Message(message)) => Some(message.sent_at_ms),
         Content::InRoom(RoomChangeBody::Edited(message)) => message.edited_at_ms,
         Content::InRoom(RoomChangeBody::Redacted(message)) => message.redacted_at_ms,
+        Content::Press(press) => Some(press.at_ms),
         _ => None,
     };
     Object::default()
@@ -53,6 +54,7 @@ fn data(rev: Revision, room: &str, content: Content) -> Option<Vec<u8>> {
                 .field("rev", &record.rev.0);
             return Some(object.encoded("value", record.value.as_bytes()).finish());
         }
+        Content::Press(press) => return Some(sse::json(&crate::render::buttons::press(*press))),
         Content::Gone => return None,
         Content::RoomDeleted(id) => json!({"room": room, "room_id": id.0}),
         Content::Receipt(it) => json!({"room": room, "user": it.user, "delivered": it.delivered.0, "read": it.read.0}),

@@ -1,5 +1,6 @@
 //! Encodes stored values as the JSON that routes and streams share.
 
+pub(crate) mod buttons;
 pub(crate) mod files;
 pub(crate) mod message;
 pub(crate) mod message_cache;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::builder::PossibleValuesParser;
 use quorate_client::Client;
-use quorate_client::wire::{BusChange, CHANGE_EVENTS, ChangeQuery};
+use quorate_client::wire::{BusChange, CHANGE_KINDS, ChangeQuery};
 
 use crate::follow::{Outage, until_ctrl_c};
 use crate::terminal::exit::Failure;
@@ -49,7 +49,7 @@ pub struct Filter {
     #[arg(long)]
     pub(crate) room: Option<String>,
     /// Include only these event types, separated by commas
-    #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(CHANGE_EVENTS))]
+    #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(CHANGE_KINDS.iter().copied()))]
     pub(crate) events: Option<Vec<String>>,
 }
 

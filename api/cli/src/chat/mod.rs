@@ -1,5 +1,7 @@
 //! The commands for rooms and their messages, including files, search and moderation.
 
+#[doc(hidden)]
+pub mod buttons;
 pub mod check;
 pub mod edit;
 pub mod export;

@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 
 use quorate_client::Client;
-use quorate_client::wire::{Mentions, Post, Sent};
+use quorate_client::wire::{Button, Mentions, Post, Sent};
 use quorate_state_machine::chat::contents::Digest;
 use quorate_state_machine::chat::files::MESSAGE_FILES_MAX;
 use sha2::{Digest as _, Sha256};
 use tokio::io::{AsyncBufReadExt, BufReader};
 
+use super::buttons::ButtonFlags;
 use super::unencrypted::Unencrypted;
 use super::{file, mentions};
 use crate::terminal::exit::Failure;
@@ -36,7 +37,7 @@ pub struct Send {
     text: Option<String>,
     /// Send all of standard input as one message that readers see growing; give - as the text. The message ends when
     /// the input ends, at 64 KiB, at ctrl-c, or when a reader stops it
-    #[arg(long, conflicts_with_all = ["file", "file_id"])]
+    #[arg(long, conflicts_with_all = ["file", "file_id", "button"])]
     stream: bool,
     /// Upload this file and attach it; may be repeated, for up to 10 files
     #[arg(long, value_name = "PATH")]
@@ -70,6 +71,10 @@ pub struct Send {
     #[arg(long)]
     kind: Option<String>,
     #[command(flatten)]
+    button_flags: ButtonFlags,
+    #[arg(skip)]
+    buttons: Vec<Button>,
+    #[command(flatten)]
     unencrypted: Unencrypted,
 }
 
@@ -83,6 +88,7 @@ impl Send {
 
     async fn send(mut self, client: Client, key: Option<String>, output: &Output) -> Result<(), Failure> {
         let text = self.text.clone().unwrap_or_default();
+        self.buttons = self.button_flags.parse()?;
         if self.mention.is_empty() && !self.mention_room {
             (self.mention, self.attributes) =
                 mentions::resolve(&client, &self.room, &text, &self.notify, output).await?;
@@ -181,6 +187,7 @@ impl Send {
         post.attributes.clone_from(&self.attributes);
         post.reply_to = self.reply_to;
         post.thread = self.thread;
+        post.buttons.clone_from(&self.buttons);
         post.mentions = match (self.mention_room, self.mention.is_empty()) {
             (true, _) => Some(Mentions::Room),
             (false, true) => None,

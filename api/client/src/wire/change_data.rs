@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use super::events::{MemberEvent, PinEvent, ReactionEvent, RoomEvent};
 use super::{Edited, Message, Record, Redacted, User, schema};
 
-/// Each field is named after one of [`super::CHANGE_EVENTS`] and describes its `data`.
+/// Each field is named after one of [`super::CHANGE_KINDS`] and describes its `data`.
 #[derive(Debug, JsonSchema)]
 #[non_exhaustive]
 pub struct ChangeData {
@@ -27,6 +27,7 @@ pub struct ChangeData {
     pub lock: LockChange,
     pub election: ElectionChange,
     pub service: ServiceChange,
+    pub press: super::Press,
 }
 
 #[derive(Debug, JsonSchema)]

@@ -39,6 +39,7 @@ pub struct FeedEvents {
     pub invitation: InvitationEvent,
     pub user: UserEvent,
     pub blocked: BlockedEvent,
+    pub press: super::Press,
     pub typing: TypingEvent,
     pub presence: Presence,
     /// Only with `with=deltas`.

@@ -215,7 +215,7 @@ words! {
     }
     /// The kinds of change to include.
     ChangeEvents {
-        "type": "array", "minItems": 1, "items": {"type": "string", "enum": super::CHANGE_EVENTS},
+        "type": "array", "minItems": 1, "items": {"type": "string", "enum": super::CHANGE_KINDS},
         "examples": [["message", "record"]]
     }
     /// Milliseconds after which a delivery that was not acknowledged is delivered again.

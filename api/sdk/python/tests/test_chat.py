@@ -9,7 +9,7 @@ from datetime import UTC, datetime, timedelta
 import httpx
 import pytest
 import quorate
-from quorate import AsyncQuorate, QuorateError, path
+from quorate import AsyncQuorate, QuorateError, path, press_of
 
 from support import ROOT_TOKEN, URLS, unique
 
@@ -61,6 +61,19 @@ def test_an_emoji_takes_its_alias_along(ada, root):
     root.set_team_name("Acme")
     root.set_team_logo(None)
     assert ada.team() == {"name": "Acme"}
+
+
+def test_a_press_names_its_button_and_option(root, ada):
+    room = ada.room(unique("room"))
+    room.create()
+    buttons = [{"id": "tea", "label": "Tea", "options": [{"id": "green", "label": "Green"}]}]
+    room.send("Which?", buttons=buttons)
+    assert room.message(1)["buttons"] == buttons
+    room.press(1, "tea", "green")
+    query = {"position": "start", "room": room.name, "events": "press"}
+    [change] = root.request("GET", "/v1/changes", query=query)["changes"]
+    assert (press_of(change)["button"], press_of(change)["option"]) == ("tea", "green")
+    assert "buttons" not in room.edit(1, buttons=[])
 
 
 def test_a_forward_shows_its_file_and_a_reminder_names_its_message(ada):

@@ -65,6 +65,7 @@ pub(super) async fn edit(call: Call) -> Result<Response, Problem> {
         .map(|attributes| attributes.map(checks::attributes).transpose());
     let attributes = json::patch(attributes.transpose()?);
     let files = patch.files.as_ref().map(sending::file_ids).transpose()?;
+    let buttons = patch.buttons.map(sending::buttons).transpose()?;
     if patch.streaming == Some(true) {
         return Err(Problem::bad_request(
             "streaming: only a new message can start streaming",
@@ -74,7 +75,7 @@ pub(super) async fn edit(call: Call) -> Result<Response, Problem> {
     let (room, seq) = (call.name("room")?, call.seq("seq")?);
     let mentions = patch.mentions.map(sending::mentions);
     // Use the older command where it is enough, because it also works below cluster version 5.
-    let is_basic = attributes == Patch::Keep && files.is_none() && patch.streaming.is_none();
+    let is_basic = attributes == Patch::Keep && files.is_none() && buttons.is_none() && patch.streaming.is_none();
     let committed = match patch.text {
         Some(text) if is_basic => {
             let mentions = Since(mentions);
@@ -91,13 +92,14 @@ pub(super) async fn edit(call: Call) -> Result<Response, Problem> {
         }
         None if is_basic && mentions.is_none() => {
             return Err(Problem::bad_request(
-                "give at least one of `text`, `mentions`, `attributes` and `files`",
+                "give at least one of `text`, `mentions`, `attributes`, `files` and `buttons`",
             ));
         }
         text => {
             let mut update = UpdateMessage::new(room, seq);
             (update.text, update.mentions, update.attributes) = (text, mentions, attributes);
             (update.files, update.finishes) = (files, patch.streaming.is_some());
+            update.buttons = Since(buttons);
             call.write_checked(intent, update).await?
         }
     };

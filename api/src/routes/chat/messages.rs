@@ -2,6 +2,7 @@
 
 pub(crate) mod concerns;
 pub(crate) mod forwards;
+pub(crate) mod presses;
 pub(crate) mod reminders;
 pub(crate) mod scheduled;
 

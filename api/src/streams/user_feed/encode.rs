@@ -144,6 +144,8 @@ pub(crate) fn encode(feed_event: FeedEvent) -> Option<EncodedEvent> {
             let block = serde_json::json!({ "user": user, "rev": rev, "blocked": blocked });
             ("blocked", sse::json(&block))
         }
+        FeedEventBody::Press(press) => ("press", sse::json(&crate::render::buttons::press(*press))),
+        FeedEventBody::Own(PrivateEvent::Pressed { .. }) => return None,
         FeedEventBody::Profile(user) => ("user", views::user(Arc::unwrap_or_clone(user)).finish()),
         FeedEventBody::AllProfiles => ("user", sse::json(&serde_json::json!({ "all": true, "rev": rev }))),
         FeedEventBody::Own(PrivateEvent::SessionEnded { session }) => {

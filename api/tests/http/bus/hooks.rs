@@ -109,6 +109,28 @@ async fn until_acked(node: &Node, hook: &str, acked: u64) {
     .await;
 }
 
+#[tokio::test]
+async fn the_hook_of_an_owner_gets_only_the_presses_of_their_own_messages() {
+    let (node, receiver) = (node().await, Receiver::start(|_, _| 204).await);
+    let owner = r#"{"role": "owner"}"#;
+    let joined = node.send("PUT", "/v1/rooms/hall/members/ann", &[], owner).await;
+    joined.expect(201);
+    let mut settings = receiver.settings("/");
+    (settings["room"], settings["events"]) = (json!("hall"), json!(["press"]));
+    let made = crate::harness::ask(&node, "ann", "PUT", HOOK, settings).await;
+    assert!(made.status.is_success(), "{made:?}");
+    for (seq, author) in [(1, "bob"), (2, "ann")] {
+        let message = json!({"text": "t", "buttons": crate::chat::buttons::buttons()});
+        let sent = crate::harness::ask(&node, author, "POST", "/v1/rooms/hall/messages", message).await;
+        sent.expect(201);
+        let path = format!("/v1/rooms/hall/messages/{seq}/presses");
+        node.post(&path, json!({"button": "yes"})).await.expect(204);
+    }
+    until_acked(&node, HOOK, 1).await;
+    let event = &receiver.all()[0].event;
+    assert_eq!((&event.data["seq"], &event.data["user"]), (&json!(2), &json!("root")));
+}
+
 async fn say_in_new_rooms(node: &Node, rooms: usize) {
     for n in 0..rooms {
         let room = format!("room-{n}");

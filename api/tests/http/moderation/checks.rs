@@ -122,6 +122,22 @@ async fn a_check_sees_the_start_and_the_end_of_a_streaming_message_and_edited_at
 }
 
 #[tokio::test]
+async fn a_check_sees_the_labels_of_buttons_and_options() {
+    let (node, filter) = start().await;
+    let list = |label, option| json!([{"id": "a", "label": label, "options": [{"id": "b", "label": option}]}]);
+    let send = async |buttons| ask(&node, "ann", "POST", MESSAGES, json!({"text": "t", "buttons": buttons})).await;
+    let first = format!("{MESSAGES}/1");
+    let edit = async |buttons| ask(&node, "ann", "PATCH", &first, json!({"buttons": buttons})).await;
+    refused(send(list("spam", "tea")).await, REFUSED);
+    refused(send(json!([{"id": "darn", "label": "tea"}])).await, REFUSED);
+    send(list("tea", "darn")).await.expect(201);
+    assert_eq!(node.get(&first).await.json()["buttons"], list("tea", "****"));
+    refused(edit(list("tea", "spam")).await, REFUSED);
+    assert_eq!(edit(list("darn", "tea")).await.json()["buttons"], list("****", "tea"));
+    assert_eq!(filter.take().last().unwrap()["subject"], "button");
+}
+
+#[tokio::test]
 async fn a_check_sees_all_that_a_forward_shows() {
     let (node, filter) = start().await;
     node.send_messages("den", &["spam", "darn", "tea"]).await;

@@ -45,7 +45,8 @@ parts_of_messages!(
     Reactions,
     Reacted,
     LinkPreview,
-    Forward
+    Forward,
+    Press
 );
 
 impl ContentKey for at::Related {

@@ -226,7 +226,7 @@ fn check_branch(succeeded: bool, operations: &mut [Command]) -> Result<(), Rejec
     check_count("operations", operations.len(), OPERATIONS_MAX)?;
     let messages = operations.iter().map(|operation| match operation {
         Command::SendMessages(send) => send.messages.len(),
-        Command::StartStreaming(_) => 1,
+        Command::StartStreaming(_) | Command::SendButtons(_) => 1,
         _ => 0,
     });
     let messages: usize = messages.sum();

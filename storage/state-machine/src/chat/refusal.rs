@@ -63,11 +63,17 @@ pub enum ChatRefusal {
     #[doc(hidden)]
     ForwardTooDeep,
     #[doc(hidden)]
+    NotAsForwarded,
+    #[doc(hidden)]
     ChangedWhileChecked,
     #[doc(hidden)]
     MembersMayInDirect,
     #[doc(hidden)]
     GroupChatFull,
+    #[doc(hidden)]
+    NoSuchButton,
+    #[doc(hidden)]
+    AuthorGone,
 }
 
 impl ChatRefusal {
@@ -90,6 +96,8 @@ impl ChatRefusal {
             Self::Encrypted | Self::ClearText | Self::NeverListed => Code::Conflict,
             Self::MembersMayInDirect => Code::Conflict,
             Self::NotForwardable | Self::ForwardTooDeep | Self::ChangedWhileChecked => Code::Conflict,
+            Self::NotAsForwarded => Code::Conflict,
+            Self::NoSuchButton | Self::AuthorGone => Code::Conflict,
             Self::NotScheduled => Code::NotFound,
             Self::GroupChatFull => Code::Invalid,
             Self::AlreadySent | Self::TooManyScheduled => Code::Conflict,
@@ -153,7 +161,12 @@ impl ChatRefusal {
                 "the message is redacted, encrypted or still being written, or it shows a call or a notice".to_owned()
             }
             Self::ForwardTooDeep => "the message was passed on too often: forward the first message instead".to_owned(),
+            Self::NotAsForwarded => "the message or its original is gone, or differs from the fingerprints".to_owned(),
             Self::ChangedWhileChecked => "the message has just changed: forward it again".to_owned(),
+            Self::NoSuchButton => {
+                "the message has no such button or option: it may have changed, and a list needs an `option`".to_owned()
+            }
+            Self::AuthorGone => "the author of the message has left, so nobody would get the press".to_owned(),
             Self::NotScheduled => "there is no such scheduled message: it may have been sent".to_owned(),
             Self::AlreadySent => "a message with this name was already sent to the room".to_owned(),
             Self::TooManyScheduled => "a user may have 100 scheduled messages with 512 KiB in all".to_owned(),

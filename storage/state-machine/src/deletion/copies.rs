@@ -106,7 +106,7 @@ fn erase_in<V: View>(context: &mut Context<'_, V>, key: &[u8], value: &[u8], kep
                     (context.read_uncached(at::RoomName { name: room })?.is_some(), room)
                 }
                 PrivateEvent::Data { key } => (context.read_uncached(at::Data { user, key })?.is_some(), key),
-                PrivateEvent::Blocked { .. } | PrivateEvent::SessionEnded { .. } => {
+                PrivateEvent::Blocked { .. } | PrivateEvent::SessionEnded { .. } | PrivateEvent::Pressed { .. } => {
                     return Ok(());
                 }
             };

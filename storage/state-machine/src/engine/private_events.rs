@@ -9,7 +9,7 @@ use crate::engine::read::Reader;
 use crate::engine::rejection::Fatal;
 use crate::engine::version::FEEDS;
 use crate::engine::view::View;
-use crate::ids::{Revision, UserId};
+use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::lists::keys::{KeyGroup, RowKey, at};
 
 /// A private event. Stored variant tags are never reused.
@@ -35,6 +35,12 @@ pub enum PrivateEvent {
     Blocked {
         user: String,
         blocked: bool,
+    },
+    /// A button of the user's message was pressed. A feed shows the row of the press instead.
+    #[doc(hidden)]
+    Pressed {
+        room: RoomId,
+        seq: Seq,
     },
 }
 

@@ -17,6 +17,7 @@ use self::room_index::RoomIndex;
 pub use self::views::RenderForHook;
 pub use self::views::{ChangeView, Content, RenderChanges};
 use crate::bus::consumers::{DELIVERIES_MAX, QueueRefusal, bots, check_range};
+use crate::chat::messages::buttons::BUTTONS;
 use crate::chat::{previews, streaming};
 use crate::engine::journal;
 use crate::engine::prelude::*;
@@ -35,11 +36,11 @@ const REVISIONS_PER_READ: usize = 64;
 const SKIP_WORTHWHILE_REVISIONS: u64 = 8;
 
 macro_rules! kinds {
-    ($($kind:ident = $name:literal,)*) => {
+    ($($(#[$attribute:meta])* $kind:ident = $name:literal,)*) => {
         /// The kind of a change. Tags are never reused, so add new kinds at the end.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
         pub enum ChangeKind {
-            $($kind,)*
+            $($(#[$attribute])* $kind,)*
         }
 
         impl ChangeKind {
@@ -73,6 +74,8 @@ kinds! {
     Lock = "lock",
     Election = "election",
     Service = "service",
+    #[doc(hidden)]
+    Press = "press",
 }
 
 impl ChangeKind {
@@ -105,6 +108,7 @@ fn room_of(touched: Touched) -> Option<RoomId> {
         | Touched::InRoom { room }
         | Touched::Room { room }
         | Touched::RoomDeleted { room }
+        | Touched::Press { room, .. }
         | Touched::Receipt { room, .. } => Some(room),
         _ => None,
     }
@@ -123,8 +127,19 @@ impl ChangeSelector {
         self.room.as_ref().map_or(Ok(()), |room| names::check("room", room))
     }
 
+    /// Returns the cluster version that the wanted kinds need, if older builds do not know one of them.
+    pub(crate) fn version(&self) -> Option<u32> {
+        self.events.as_ref()?.contains(&ChangeKind::Press).then_some(BUTTONS)
+    }
+
     /// Builds a filter by resolving the room name to an id. A later room with the same name will not match.
     pub(crate) fn filter<V: View + ?Sized>(self, read: &Reader<'_, V>) -> Result<Filter, Stop> {
+        if let Some(needed) = self.version()
+            && let version = read.version()?
+            && version < needed
+        {
+            return Err(Refusal::VersionTooLow { needed, version }.into());
+        }
         let find = |name: &String| -> Result<_, Stop> {
             Ok(read
                 .room_named(name)?
@@ -212,6 +227,7 @@ impl Filter {
             {
                 Ok(true)
             }
+            Touched::Press { author, .. } => Ok(self.bot.0.is_some_and(|bot| bot != author)),
             Touched::Edited { room, seq } => streaming::is_superseded(read, room, seq, rev),
             _ => Ok(false),
         }
@@ -439,6 +455,7 @@ fn kind_from_journal(part: Touched) -> Option<ChangeKind> {
         Touched::Session { .. } | Touched::Data { .. } | Touched::Invitation { .. } => ChangeKind::Account,
         Touched::Report { .. } => ChangeKind::Report,
         Touched::Files => ChangeKind::Files,
+        Touched::Press { .. } => ChangeKind::Press,
         Touched::Lock { .. } => ChangeKind::Lock,
         Touched::InRoom { .. }
         | Touched::Named { .. }

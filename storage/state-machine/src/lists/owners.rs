@@ -23,6 +23,10 @@ pub(super) fn reactions(key: &at::Reacted, _: &RowOf<at::Reacted>) -> Vec<Owner>
     vec![Owner::user(key.user)]
 }
 
+pub(super) fn press(_: &at::Press, row: &RowOf<at::Press>) -> Vec<Owner> {
+    vec![Owner::user(row.user)]
+}
+
 pub(super) fn file(_: &at::File, row: &RowOf<at::File>) -> Vec<Owner> {
     vec![Owner::user(row.sender)]
 }

@@ -11,6 +11,7 @@ use crate::access::level_rows;
 use crate::access::upgrades::{self, ReplacedNameRow};
 use crate::bus::consumers::{self, Queue, QueueKind, QueueRow};
 use crate::chat::direct::DirectRow;
+use crate::chat::messages::buttons::presses;
 use crate::chat::messages::forwards;
 use crate::chat::rooms::retained;
 use crate::deletion::gone::{is_room_gone, is_user_gone};
@@ -34,7 +35,7 @@ const LARGE_EVENT_BYTES: usize = 8 << 10;
 const ENDED_BAN_MS: u64 = 24 * 3_600_000;
 
 /// The kinds of rows that a pass reads, in its order. The rooms come before the hours, which depend on them.
-const TAGS: [Tag; 26] = [
+const TAGS: [Tag; 27] = [
     at::MatrixRoom::TAG,
     at::RoomTail::TAG,
     at::RetainedRoom::TAG,
@@ -62,6 +63,7 @@ const TAGS: [Tag; 26] = [
     at::MatrixMember::TAG,
     at::Queue::TAG,
     at::ForwardOf::TAG,
+    at::Press::TAG,
 ];
 
 /// How far the leader's pass has come.
@@ -237,6 +239,7 @@ impl Unused {
             // Until the user forgets the room, a sync with an old token shows its deletion.
             Key::MatrixMember(key) => read.require(key)?.is_forgotten && is_room_gone(read, key.room)?,
             Key::Queue(_) => is_dead_hook(read, &QueueRow::from_bytes(value)?)?,
+            Key::Press(key) => presses::is_unused(read, key)?,
             Key::ForwardOf(entry) => forwards::ending::is_unused(read, entry)?,
             _ => false,
         };

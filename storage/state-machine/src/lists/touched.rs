@@ -115,4 +115,11 @@ pub enum Touched {
         room: RoomId,
         seq: Seq,
     },
+    /// A button of the author's message was pressed.
+    #[doc(hidden)]
+    Press {
+        room: RoomId,
+        seq: Seq,
+        author: UserId,
+    },
 }

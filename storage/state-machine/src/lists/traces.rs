@@ -15,6 +15,8 @@ use crate::bus::locks::rows::LockRow;
 use crate::chat::files::{self, FileRow};
 use crate::chat::invitations::{self, InvitationRow};
 use crate::chat::mentions::{self, MessageLocation};
+use crate::chat::messages::buttons::BUTTONS;
+use crate::chat::messages::buttons::presses::PressRow;
 use crate::chat::messages::{KIND_DEFAULT, client_ids};
 use crate::chat::pins::PinRow;
 use crate::chat::removed_reactions::{erase_key, may_be_personal};
@@ -229,6 +231,7 @@ pub(crate) fn groups(version: u32) -> Vec<KeyGroup> {
     ]);
     groups.extend((version >= UNDO).then(KeyGroup::all::<at::RetainedRoom>));
     groups.extend((version >= HASHED_KEYS).then(KeyGroup::all::<at::KeyedRefusal>));
+    groups.extend((version >= BUTTONS).then(KeyGroup::all::<at::Press>));
     #[cfg(test)]
     groups.push(KeyGroup::all::<at::Example>());
     groups
@@ -267,6 +270,7 @@ pub(crate) fn is_trace(targets: &Targets, key: Key<'_>, value: &[u8]) -> Result<
             .into_iter()
             .any(|user| targets.has(user)),
         Key::Reacted(key) => targets.has(key.user),
+        Key::Press(_) => targets.has(decode_unrestricted::<PressRow>(value)?.user),
         Key::File(_) => targets.has(FileRow::from_bytes(value)?.sender),
         Key::Feed(key) => match &mut decode_unrestricted::<FeedRow>(value)?.body {
             // The scan itself has removed this reaction, and its key may be the user's own text.
@@ -381,6 +385,7 @@ pub(crate) fn remove<V: View>(
         Key::Dedup(key) => dedup::plain::forget(context, key, &decode_unrestricted(value)?),
         Key::KeyedRefusal(key) => dedup::hashed::forget_refusal(context, key),
         Key::Audit(key) => context.delete_invisible(key),
+        Key::Press(key) => context.delete_invisible(key),
         #[cfg(test)]
         Key::Example(key) => context.delete_invisible(key),
         _ => targets.matrix_ids.remove(context, key, value)?,

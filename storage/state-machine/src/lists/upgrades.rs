@@ -2,6 +2,8 @@
 
 use crate::accounts::former_accounts;
 use crate::accounts::grants::GRANTS;
+use crate::bus::consumers::PutGroup;
+use crate::bus::hooks::PutHook;
 use crate::chat::{invite_links, push};
 use crate::deletion::erasure;
 use crate::engine::apply::{VersionRaised, dedup};
@@ -10,8 +12,8 @@ use crate::engine::command::{Caller, Envelope};
 use crate::engine::prelude::*;
 use crate::engine::rows::{JournalStartRow, VersionRow};
 use crate::engine::version::{
-    CONFIRMED_TIME, DEVICE_OPTIONS, FORMER_ACCOUNTS, HASHED_KEYS, JOURNAL, KIND_INDEX, LOCKS_SESSIONS_EDITS, OWNERS,
-    POLICY, STAYS, VERSION_FIRST,
+    CONFIRMED_TIME, DEVICE_OPTIONS, FORMER_ACCOUNTS, HASHED_KEYS, JOURNAL, KIND_INDEX, LOCKS_SESSIONS_EDITS, ONE_TOPIC,
+    OWNERS, POLICY, STAYS, VERSION_FIRST,
 };
 use crate::engine::wall_clock::ConfirmTime;
 use crate::feeds::audit::Note;
@@ -19,6 +21,7 @@ use crate::feeds::changes;
 use crate::lists::commands::Command;
 use crate::lists::migration;
 use crate::matrix::earlier_stays;
+use crate::matrix::mirror::topics;
 use crate::policy::look_alikes;
 
 /// Raises the cluster version to any higher number, even one that this build does not know. A node whose build does not
@@ -85,6 +88,10 @@ impl Rules for RaiseVersion {
             context.version = to;
             invite_links::expiry::sweep(context)?;
         }
+        if version < ONE_TOPIC && to >= ONE_TOPIC {
+            context.version = to;
+            topics::begin(context)?;
+        }
         context.put_invisible(at::Version {}, &VersionRow { version: to });
         Ok(Applied::new(VersionRaised { version: to }))
     }
@@ -111,12 +118,13 @@ pub fn needed_by(envelope: &Envelope, encoded: &[u8]) -> u32 {
         Caller::Root | Caller::User(_) => VERSION_FIRST,
         Caller::Session(_) => LOCKS_SESSIONS_EDITS,
     };
-    let notes = match &envelope.command {
+    let values = match &envelope.command {
+        Command::PutGroup(PutGroup { wanted, .. }) | Command::PutHook(PutHook { wanted, .. }) => wanted.version(),
         Command::NoteAudit(audit) => audit.notes.iter().map(Note::version).max(),
         _ => None,
     };
     caller
         .max(fields)
-        .max(notes.unwrap_or(VERSION_FIRST))
+        .max(values.unwrap_or(VERSION_FIRST))
         .max(envelope.command.traits().since)
 }

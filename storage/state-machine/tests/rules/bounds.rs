@@ -131,6 +131,7 @@ fn a_member_who_rejoins_starts_with_the_room_summary() {
         let received = events.iter().map(|event| match &event.body {
             FeedEventBody::Joined { .. } => "joined",
             FeedEventBody::Own(_) => "left",
+            FeedEventBody::Press(_) => "press",
             FeedEventBody::Room { .. } => "message",
             FeedEventBody::Receipt { .. } | FeedEventBody::Unread { .. } => "read",
             FeedEventBody::Profile(_) | FeedEventBody::AllProfiles => "user",

@@ -176,6 +176,7 @@ impl Follower {
             FeedEventBody::Receipt { .. }
             | FeedEventBody::Profile(_)
             | FeedEventBody::AllProfiles
+            | FeedEventBody::Press(_)
             | FeedEventBody::Own(_) => {}
         }
     }
@@ -214,7 +215,7 @@ pub(crate) fn by_room(events: &[FeedEvent]) -> BTreeMap<String, Vec<String>> {
             | FeedEventBody::AllProfiles => {
                 continue;
             }
-            FeedEventBody::Own(_) => "",
+            FeedEventBody::Own(_) | FeedEventBody::Press(_) => "",
         };
         received
             .entry(room.to_owned())

@@ -11,8 +11,11 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::wire::schema;
 
-/// The event names that changes can have and that filters accept.
-pub const CHANGE_EVENTS: [&str; 17] = [
+/// The first 17 of [`CHANGE_KINDS`]. The length is a part of the type, so this list does not grow.
+pub const CHANGE_EVENTS: [&str; 17] = *CHANGE_KINDS.first_chunk().expect("no kind is ever removed");
+
+/// The event names that changes can have and that filters accept. Later versions may add more.
+pub const CHANGE_KINDS: &[&str] = &[
     "message",
     "edit",
     "redact",
@@ -30,6 +33,7 @@ pub const CHANGE_EVENTS: [&str; 17] = [
     "lock",
     "election",
     "service",
+    "press",
 ];
 
 /// One change to the store, with the current content of the changed object.

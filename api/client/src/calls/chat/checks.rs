@@ -70,8 +70,8 @@ pub struct CheckList {
 pub struct CheckRequest {
     pub check: String,
     pub event: CheckEvent,
-    /// What the texts belong to, if they are no messages: `preview`, `forward`, `reaction`, `file`, `profile`, `room`,
-    /// `ban` or `event`. Later versions may add values. `event` is `message` then.
+    /// What the texts belong to, if they are no messages: `preview`, `forward`, `button`, `reaction`, `file`, `profile`,
+    /// `room`, `ban` or `event`. Later versions may add values. `event` is `message` then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subject: Option<String>,
     /// Empty if the texts are shown outside of an existing room.

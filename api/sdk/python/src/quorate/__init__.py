@@ -12,6 +12,7 @@ from ._files import AsyncFiles
 from ._group import AsyncGroup
 from ._lock import Lock
 from ._paths import path
+from ._presses import press_of
 from ._records import AsyncRecords
 from ._room import AsyncRoom
 from ._signatures import (
@@ -45,6 +46,7 @@ __all__ = [
     "WebhookError",
     "models",
     "path",
+    "press_of",
     "verify_check",
     "verify_notification",
     "verify_webhook",

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncGenerator, Callable, Sequence
-from typing import Unpack, cast
+from typing import TypedDict, Unpack, cast
 
 from . import models
 from ._api import Api, present
@@ -12,13 +12,23 @@ from ._paths import segment
 DELIVERIES_MAX = 1000
 
 
+class GroupSettings(TypedDict, total=False):
+    """Like `models.PutGroup`, but `events` may name later kinds of change, such as `press`."""
+
+    attempts_max: int
+    events: Sequence[str]
+    position: str
+    room: str
+    visibility_ms: int
+
+
 class AsyncGroup:
     def __init__(self, api: Api, name: str) -> None:
         self._api = api
         self._path = f"/v1/consumers/{segment(name)}"
         self._stopping = asyncio.Event()
 
-    async def set(self, **settings: Unpack[models.PutGroup]) -> models.Group:
+    async def set(self, **settings: Unpack[GroupSettings]) -> models.Group:
         """Creates the group or replaces its settings. A `position` moves the whole group, so omit it at start-up."""
         return cast(models.Group, await self._api.call("PUT", self._path, settings))
 

@@ -5,6 +5,7 @@ import { useUi } from "../context/ui.js";
 import { MessageFiles } from "../files/message-files.js";
 import { commentOf } from "../forwards/mark.js";
 import { SenderName, UserAvatar } from "../ui/avatar.js";
+import { isolated } from "../ui/bidi.js";
 import { lazy } from "../ui/lazy.js";
 import { isEncrypted } from "./encrypted.js";
 import { MessageText } from "./message-text.js";
@@ -35,6 +36,12 @@ export function MessageCard({ message }: { message: Message }): ReactNode {
       )}
       {hasOriginal && <Forwarded message={message} />}
       {message.files && <Files files={message.files} />}
+      {/* A moderator must see the labels of a reported message. */}
+      {message.buttons?.map(({ id, label, options = [] }) => (
+        <p key={id} className="qr-text">
+          [{[{ label }, ...options].map((one) => isolated(one.label)).join(" / ")}]
+        </p>
+      ))}
     </blockquote>
   );
 }

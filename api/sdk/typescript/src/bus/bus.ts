@@ -1,7 +1,7 @@
 import type { CallOptions } from "../client/calls.js";
 import { Quorate, type QuorateOptions } from "../client/quorate.js";
 import { busApi } from "../client/user-api.js";
-import { type Change, type ChangesOptions, changes } from "./changes.js";
+import { type Change, type ChangesOptions, type WithPresses, changes } from "./changes.js";
 import { Check, type CheckInfo } from "./check.js";
 import { type CampaignOptions, type Election, campaign, watchElection } from "./elections.js";
 import { Group } from "./group.js";
@@ -26,7 +26,7 @@ export class Bus {
   }
 
   /** Yields every change after a position, in order. Throws `position_expired` if the position is too old. */
-  changes(options: ChangesOptions = {}): AsyncGenerator<Change, void> {
+  changes(options: WithPresses<ChangesOptions> = {}): AsyncGenerator<Change, void> {
     return changes(busApi(this.quorate), options);
   }
 

@@ -33,7 +33,10 @@ export interface ChangesOptions extends AbortOptions {
   events?: readonly (keyof ChangeData)[];
 }
 
-export async function* changes(quorate: UserApi, options: ChangesOptions): AsyncGenerator<Change, void> {
+/** Options whose `events` may also name `press`. Read that event with `pressOf`. */
+export type WithPresses<Options> = Omit<Options, "events"> & { events?: readonly (keyof ChangeData | "press")[] };
+
+export async function* changes(quorate: UserApi, options: WithPresses<ChangesOptions>): AsyncGenerator<Change, void> {
   const { room, events, signal } = options;
   let { position = "now" } = options;
   for (;;) {

@@ -1,7 +1,7 @@
 import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
 import type { Quorate } from "../client/quorate.js";
 import { busApi } from "../client/user-api.js";
-import type { Change } from "./changes.js";
+import type { Change, WithPresses } from "./changes.js";
 import { type ConsumeOptions, Consumer, type Handler } from "./consumer.js";
 import { paginate } from "../client/paginate.js";
 
@@ -24,8 +24,12 @@ export class Group {
    * Creates the group or replaces its settings. Omit `position` in a member's start-up code, because every start would
    * then reset the whole group to that position in the change feed.
    */
-  set(settings: GroupSettings = {}, options: CallOptions = {}): Promise<GroupInfo> {
-    return this.#quorate.put("/v1/consumers/{group}", { ...options, path: this.#path, body: settings });
+  set(settings: WithPresses<GroupSettings> = {}, options: CallOptions = {}): Promise<GroupInfo> {
+    return this.#quorate.put("/v1/consumers/{group}", {
+      ...options,
+      path: this.#path,
+      body: settings as GroupSettings,
+    });
   }
 
   get(options: CallOptions = {}): Promise<GroupInfo> {

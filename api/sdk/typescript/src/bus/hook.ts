@@ -1,6 +1,7 @@
 import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
 import type { Quorate } from "../client/quorate.js";
 import { paginate } from "../client/paginate.js";
+import type { WithPresses } from "./changes.js";
 
 export type HookInfo = ResponseOf<"get", "/v1/hooks/{hook}">;
 export type HookSettings = BodyOf<"put", "/v1/hooks/{hook}">;
@@ -18,8 +19,8 @@ export class Hook {
   }
 
   /** Creates the hook, or replaces its settings and resumes it. Only this response contains the `secret`. */
-  set(settings: HookSettings, options: CallOptions = {}): Promise<HookInfo & { secret: string }> {
-    return this.#quorate.put("/v1/hooks/{hook}", { ...options, path: this.#path, body: settings });
+  set(settings: WithPresses<HookSettings>, options: CallOptions = {}): Promise<HookInfo & { secret: string }> {
+    return this.#quorate.put("/v1/hooks/{hook}", { ...options, path: this.#path, body: settings as HookSettings });
   }
 
   get(options: CallOptions = {}): Promise<HookInfo> {

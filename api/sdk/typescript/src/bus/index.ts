@@ -19,6 +19,7 @@ export type { DeadLetter, Group, GroupInfo, GroupSettings } from "./group.js";
 export type { Guard } from "./guard.js";
 export type { Hook, HookDelivery, HookInfo, HookSettings } from "./hook.js";
 export type { LockInfo, LockOptions } from "./locks.js";
+export { pressOf } from "./presses.js";
 export type { Records, StoredRecord, WriteOptions } from "./records.js";
 export type { Instance, InstanceState, RegisterOptions, Registration } from "./services.js";
 export { type Condition, type Operation, type Transaction, type TransactionResult, operation } from "./txn.js";

@@ -338,6 +338,6 @@ function contentOf(message: PendingMessage): Content {
 
 /** Returns the request body, without the fields that exist only in the client. */
 function bodyOf(message: PendingMessage): NewMessage & { client_id: string } {
-  const { text, client_id, kind, reply_to, attributes, thread, mentions } = message;
-  return { text, client_id, kind, reply_to, attributes, thread, mentions, files: message.fileIds };
+  const { text, client_id, kind, reply_to, attributes, thread, mentions, buttons } = message;
+  return { text, client_id, kind, reply_to, attributes, thread, mentions, buttons, files: message.fileIds };
 }

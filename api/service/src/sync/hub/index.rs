@@ -438,6 +438,7 @@ impl Index {
             | Touched::Invitation { .. }
             | Touched::Files
             | Touched::Retained { .. }
+            | Touched::Press { .. }
             | Touched::DiskErasure
             | Touched::Timeline { .. }
             | Touched::MatrixMember { .. }

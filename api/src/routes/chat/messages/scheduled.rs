@@ -60,7 +60,7 @@ async fn put(call: Call) -> Result<Response, Problem> {
     let (Command::SendMessages(mut send), false) = (MessagesToSend::one(message.0)?.into_command(room)?, has_client_id)
     else {
         return Err(Problem::bad_request(
-            "message: a scheduled one takes neither `client_id` nor `streaming`",
+            "message: a scheduled one takes no `client_id`, `streaming` or `buttons`",
         ));
     };
     let command = PutScheduled {

@@ -7,7 +7,7 @@ use crate::engine::version::BOTS;
 use crate::feeds::changes::{ChangeKind, ChangeSelector};
 
 /// The kinds of change that a bot's group can deliver.
-pub(crate) const KINDS: [ChangeKind; 7] = [
+pub(crate) const KINDS: [ChangeKind; 8] = [
     ChangeKind::Message,
     ChangeKind::Edit,
     ChangeKind::Redact,
@@ -15,6 +15,7 @@ pub(crate) const KINDS: [ChangeKind; 7] = [
     ChangeKind::Pin,
     ChangeKind::Member,
     ChangeKind::Room,
+    ChangeKind::Press,
 ];
 
 /// The cluster version from which a bot's group skips the journal while the bot's rooms are quiet.

@@ -98,7 +98,8 @@ impl QueueRefusal {
                 format!("only room owners, admins and services can manage the hooks of room \"{room}\"")
             }
             Self::NotForBots => {
-                "events: a bot's group can have only message, edit, redact, reaction, pin, member and room".to_owned()
+                "events: a bot's group can have only message, edit, redact, reaction, pin, member, room and press"
+                    .to_owned()
             }
             Self::NotABot => {
                 "a user may have a group only as a bot that is no guest: ask an admin to set `bot: true`".to_owned()

@@ -4,6 +4,7 @@
 //! `refuse_clear_text` refuses it too.
 
 use super::SendMessages;
+use super::buttons::SendButtons;
 use super::scheduled::PutScheduled;
 use crate::access::encryption;
 use crate::access::event_kinds::ENCRYPTED;
@@ -53,6 +54,7 @@ pub enum IfUnencrypted {
     Edit(EditMessage),
     Update(UpdateMessage),
     Schedule(PutScheduled),
+    Buttons(SendButtons),
 }
 
 /// Evaluates the expression for the command inside.
@@ -64,6 +66,7 @@ macro_rules! with_inner {
             IfUnencrypted::Edit($inner) => $result,
             IfUnencrypted::Update($inner) => $result,
             IfUnencrypted::Schedule($inner) => $result,
+            IfUnencrypted::Buttons($inner) => $result,
         }
     };
 }
@@ -77,6 +80,7 @@ impl IfUnencrypted {
             Command::EditMessage(inner) => Self::Edit(inner),
             Command::UpdateMessage(inner) => Self::Update(inner),
             Command::PutScheduled(inner) => Self::Schedule(inner),
+            Command::SendButtons(inner) => Self::Buttons(inner),
             other => return other,
         })
     }
@@ -92,6 +96,7 @@ impl IfUnencrypted {
             | Self::Update(UpdateMessage { room, .. })
             | Self::Schedule(PutScheduled { room, .. }) => room,
             Self::Stream(stream) => &stream.send.room,
+            Self::Buttons(buttons) => &buttons.send.room,
         }
     }
 }

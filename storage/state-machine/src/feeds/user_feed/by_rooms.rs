@@ -7,6 +7,7 @@ use super::{
     events_of_caller, steps,
 };
 use crate::access::stays::History;
+use crate::chat::messages::buttons::presses;
 use crate::chat::receipts::first::unread_with_first;
 use crate::chat::receipts::{MemberReceipts, RECEIPT_BROADCAST_MEMBERS_MAX};
 use crate::engine::journal;
@@ -126,12 +127,16 @@ impl Merge {
             let Some(((last, ..), _)) = self.events.last_key_value() else {
                 return;
             };
-            let last = *last;
-            for (_, gone) in self.events.split_off(&(last, 0, 0)) {
-                self.bytes -= gone.bytes();
-            }
-            self.through = Revision(last.0 - 1);
+            self.end_before(*last);
         }
+    }
+
+    /// Ends the page before this change, unless it ends earlier.
+    fn end_before(&mut self, rev: Revision) {
+        for (_, gone) in self.events.split_off(&(rev, 0, 0)) {
+            self.bytes -= gone.bytes();
+        }
+        self.through = self.through.min(Revision(rev.0 - 1));
     }
 
     fn add_private<V: View + ?Sized>(
@@ -144,13 +149,25 @@ impl Merge {
             Position::WHOLE => Revision(after.revision.0 + 1),
             _ => after.revision,
         };
-        for (mark, own) in private_events::since(read, who.id, from, EVENTS_MAX + 1)? {
+        let rows = private_events::since(read, who.id, from, EVENTS_MAX + 1)?;
+        // Presses that are gone give no event, so the page may not be full although further rows follow.
+        if let Some((beyond, _)) = rows.get(EVENTS_MAX) {
+            self.end_before(beyond.rev);
+        }
+        for (mark @ at::Own { rev, .. }, own) in rows {
+            let body = match own {
+                PrivateEvent::Pressed { room, seq } => match presses::find(read, at::Press { room, seq, rev })? {
+                    Some(press) => FeedEventBody::Press(Box::new(press)),
+                    None => continue,
+                },
+                own => FeedEventBody::Own(own),
+            };
             let event = FeedEvent {
                 position: after,
                 to: Recipients::User(who.id),
-                body: FeedEventBody::Own(own),
+                body,
             };
-            self.add((mark.rev, u64::MAX, mark.index), event);
+            self.add((rev, u64::MAX, mark.index), event);
         }
         Ok(())
     }

@@ -19,6 +19,7 @@ pub fn may_concern(touched: Touched, user: UserId, rooms: &[RoomId]) -> bool {
         Touched::Joined { user: whom, .. }
         | Touched::Left { user: whom, .. }
         | Touched::Data { user: whom }
+        | Touched::Press { author: whom, .. }
         | Touched::Session { user: whom }
         | Touched::Invitation { user: whom } => whom == user,
         // Only the state knows whether the two share a room, or whether the user was in a deleted one.

@@ -25,11 +25,11 @@ const KEPT: &str =
 const UNWRITTEN: &[(&str, &str)] = &[
     (
         "Auditors DiskErasure FileLocation Backups Enforcement AppServices Skipped PushApp Bridge ServiceProgress Place \
-         Settings DismissedAdvice Team Emoji EmojiCount UserEmoji",
+         Settings DismissedAdvice Team Emoji EmojiCount UserEmoji MadeEmoji",
         "settings, of which there is one or a bounded number",
     ),
     (
-        "LookAlikeBackfill AddressBackfill StaysBackfill MatrixBackfill Migration Dedup DedupExpiry",
+        "LookAlikeBackfill AddressBackfill StaysBackfill TopicBackfill MatrixBackfill Migration Dedup DedupExpiry",
         "only for data from earlier cluster versions",
     ),
     (
@@ -55,6 +55,7 @@ const UNWRITTEN: &[(&str, &str)] = &[
         "ForwardOf ForwardTask",
         "at most four for each forward until it is pruned, and the cleanup's tasks",
     ),
+    ("Press", "pruned when the journal has passed it"),
     ("ErasureRequest", "at most one for each user, until an admin answers it"),
     (
         "AppSession AppBlocks AppSweep",
