@@ -123,7 +123,7 @@ pub(crate) fn patch_attributes<V: View>(
     Ok(())
 }
 
-/// Returns the attribute as JSON, whoever has set it.
+/// Returns the attribute as JSON, also if an app has set it.
 fn html_in(all: Option<&str>) -> Option<&str> {
     node_data::find(all, HTML)
 }
