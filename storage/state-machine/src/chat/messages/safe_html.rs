@@ -325,6 +325,21 @@ mod tests {
         assert_eq!(sanitize(&"<b>".repeat(99)).len(), DEPTH_MAX * "<b></b>".len());
     }
 
+    /// The nodes recognise their own HTML in the attributes by this.
+    #[test]
+    fn sanitised_html_stays_as_it_is() {
+        let deep = "<i>".repeat(DEPTH_MAX - 1);
+        let pieces = "<p>|</p>|<li>|<B>|</b>|<br/>|<x>|<|>|\"|&|<img alt='<\"'>|<a href='http://\"'>|<ol start=+1>|\
+                      <a href=https://matrix.to/#/%40a>|<u data-mx-spoiler>|<code class=language-c>|<i a=\"";
+        let pieces: Vec<&str> = pieces.split('|').chain([deep.as_str()]).collect();
+        let count = pieces.len();
+        for number in 0..count.pow(3) {
+            let html = [1, count, count * count].map(|unit| pieces[number / unit % count]);
+            let safe = sanitize(&html.concat());
+            assert_eq!(sanitize(&safe), safe, "{html:?}");
+        }
+    }
+
     #[test]
     fn a_spoiler_is_hidden_to_its_end() {
         let safe = sanitize("<p>a &amp; <span data-mx-spoiler><span>b</span><br>c</span> d");
