@@ -3,6 +3,7 @@
 
 mod names;
 mod operators;
+mod wrong;
 
 use axum::response::Response;
 use http::StatusCode;
@@ -92,7 +93,8 @@ const PARAMETERS: [Parameter; 13] = [
         "operators",
         flag,
         "Read `from:`, `in:`, `has:`, `before:`, `after:` and `on:` in `q` as filters. `from:` and `in:` replace \
-         `sender` and `room`. A wrong one gives 422, with a `detail` for the person who typed it.",
+         `sender` and `room`. A wrong one gives 422, with a `detail` for the person who typed it, and \
+         the same as fields in `search`.",
     ),
     Parameter::optional(
         "time_zone",

@@ -82,6 +82,22 @@ pub struct ExcerptPart {
     pub is_match: bool,
 }
 
+/// What is wrong with an operator of a search, so that a client can say it in its own language.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct SearchProblem {
+    /// `unknown_person`, `unknown_room`, `no_direct_chat`, `ambiguous`, `bad_value`, `repeated`, `unsupported` or
+    /// `negation`. For any other value, show the error's `detail`.
+    pub reason: String,
+    /// The operator without its colon, such as `from`. It is `-` for a negation.
+    pub operator: String,
+    /// What follows the operator, without quotes and without a leading `@` or `#`. It may be empty.
+    pub value: String,
+    /// For `ambiguous`, some operators that the user may have meant. A shown name may follow in brackets.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub choices: Vec<String>,
+}
+
 crate::endpoints! {
     pub SEARCH: GET "/v1/search" -> SearchPage;
 }

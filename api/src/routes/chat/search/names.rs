@@ -4,7 +4,7 @@ use quorate_search::NameQuery;
 use quorate_state_machine::chat::search::{FilterRooms, FindDirectRoom};
 use quorate_state_machine::{GetRoom, ListRooms, RoomKind, WhoAmI, names};
 
-use super::operators::wrong;
+use super::wrong::Wrong;
 use crate::http::problem::Problem;
 use crate::http::request::{Call, ReadIntent};
 use crate::routes::chat::name_search;
@@ -24,15 +24,15 @@ pub(super) async fn person(call: &Call, intent: &ReadIntent, operator: &str, typ
     }
     let users = name_search::best_users(call, intent.clone(), text, CANDIDATES_MAX).await?;
     let found = Vec::from_iter(users.into_iter().map(|user| (user.user, user.display_name)));
-    choose(text, &found, &format!("{operator}:@"))?
-        .ok_or_else(|| wrong(format!("{operator}: found nobody called \"{text}\"")))
+    let chosen = choose(text, &found, &format!("{operator}:@"), Wrong::UnknownPerson);
+    chosen.map_err(|wrong| wrong.at(operator, typed))
 }
 
 pub(super) async fn room(call: &Call, intent: &ReadIntent, typed: &str) -> Result<String, Problem> {
     if typed.starts_with('@') {
         let user = person(call, intent, "in", typed).await?;
         let room = call.read(intent.clone(), FindDirectRoom(user.clone())).await?.answer;
-        return room.ok_or_else(|| wrong(format!("in: found no direct messages with {user}")));
+        return room.ok_or_else(|| Wrong::NoDirectChat.at("in", &user));
     }
     let room = typed.strip_prefix('#').unwrap_or(typed);
     // An unlisted public room is in neither of the lists below. A refusal only means that the text is no such name.
@@ -57,11 +57,11 @@ pub(super) async fn room(call: &Call, intent: &ReadIntent, typed: &str) -> Resul
     let mut found = Vec::from_iter(rooms.into_iter().map(|it| (it.room, it.title.unwrap_or_default())));
     found.sort_unstable();
     found.dedup();
-    choose(room, &found, "in:#")?.ok_or_else(|| wrong(format!("in: found no room called \"{room}\"")))
+    choose(room, &found, "in:#", Wrong::UnknownRoom).map_err(|wrong| wrong.at("in", typed))
 }
 
 /// Returns the name that matches best, among names with their shown names. Refuses if several match equally well.
-fn choose(text: &str, found: &[(String, String)], operator: &str) -> Result<Option<String>, Problem> {
+fn choose(text: &str, found: &[(String, String)], operator: &str, unknown: Wrong) -> Result<String, Wrong> {
     let (lower, query) = (text.to_lowercase(), NameQuery::parse(text));
     let rank = |(name, shown): &(String, String)| {
         let is_whole = [name, shown].map(|it| it.to_lowercase() == lower);
@@ -69,17 +69,14 @@ fn choose(text: &str, found: &[(String, String)], operator: &str) -> Result<Opti
     };
     let best = found.iter().map(rank).max();
     match Vec::from_iter(found.iter().filter(|it| Some(rank(it)) == best))[..] {
-        [] => Ok(None),
-        [(name, _)] => Ok(Some(name.clone())),
+        [] => Err(unknown),
+        [(name, _)] => Ok(name.clone()),
         ref several => {
             let offer = |(name, shown): &&(String, String)| match shown.is_empty() || shown == name {
                 true => format!("{operator}{name}"),
                 false => format!("{operator}{name} ({shown})"),
             };
-            let offers = Vec::from_iter(several.iter().take(OFFERED_MAX).map(offer)).join(", ");
-            Err(wrong(format!(
-                "\"{text}\" has several matches. Write one of these: {offers}"
-            )))
+            Err(Wrong::Ambiguous(several.iter().take(OFFERED_MAX).map(offer).collect()))
         }
     }
 }

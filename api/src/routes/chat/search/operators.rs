@@ -5,9 +5,9 @@ use std::ops::Range;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Span, Zoned};
-use quorate_state_machine::Code;
 use quorate_state_machine::chat::search::MessageFilter;
 
+use super::wrong::Wrong;
 use crate::http::problem::Problem;
 
 const NAMES: [&str; 7] = ["from", "in", "has", "before", "after", "on", "during"];
@@ -57,15 +57,12 @@ impl Operators {
                 name => name,
             };
             if NAMES.contains(&name) {
-                all.add(name, value.replace(QUOTES, "").trim(), now)?;
+                let value = unquoted(value);
+                all.add(name, &value, now).map_err(|wrong| wrong.at(name, &value))?;
             } else if has_value && MISSING.contains(&name) {
-                return Err(wrong(format!(
-                    "{name}: is not possible: use from:, in:, has: or a date. To search for the word, put it in quotes"
-                )));
-            } else if part.strip_prefix('-').is_some_and(|rest| rest.starts_with(starts_word)) {
-                return Err(wrong(format!(
-                    "{part} is not possible: a search cannot leave messages out. To search for the word, put it in quotes"
-                )));
+                return Err(Wrong::Unsupported.at(name, &unquoted(value)));
+            } else if let Some(rest) = part.strip_prefix('-').filter(|rest| rest.starts_with(starts_word)) {
+                return Err(Wrong::Negation.at("-", &unquoted(rest)));
             } else {
                 words.push(part);
             }
@@ -76,12 +73,7 @@ impl Operators {
         Ok(all)
     }
 
-    fn add(&mut self, name: &str, value: &str, now: &Zoned) -> Result<(), Problem> {
-        let needs = |what: &str| {
-            wrong(format!(
-                "{name}: needs {what}. To search for the word, put it in quotes"
-            ))
-        };
+    fn add(&mut self, name: &str, value: &str, now: &Zoned) -> Result<(), Wrong> {
         match name {
             "from" | "in" => {
                 let (field, what) = match name {
@@ -95,21 +87,23 @@ impl Operators {
                     ),
                 };
                 if value.trim_start_matches(['@', '#']).is_empty() {
-                    return Err(needs(what));
+                    return Err(Wrong::BadValue(what));
                 }
                 if field.replace(value.to_owned()).is_some() {
-                    return Err(wrong(format!("a search takes only one {name}:")));
+                    return Err(Wrong::Repeated);
                 }
             }
             "has" => match value.to_ascii_lowercase().trim_end_matches('s') {
                 "file" | "attachment" => self.has.has_file = true,
                 "image" => self.has.has_image = true,
                 "link" => self.has.has_link = true,
-                _ => return Err(needs("file, image or link, as in has:link")),
+                _ => return Err(Wrong::BadValue("file, image or link, as in has:link")),
             },
             _ => {
                 let period = period(value, now);
-                let period = period.ok_or_else(|| needs("a date, such as 2026-01-31, 2026-01, today or yesterday"))?;
+                let period = period.ok_or(Wrong::BadValue(
+                    "a date, such as 2026-01-31, 2026-01, today or yesterday",
+                ))?;
                 let wanted = match name {
                     "before" => 0..period.start,
                     "after" => period.end..u64::MAX,
@@ -120,6 +114,10 @@ impl Operators {
         }
         Ok(())
     }
+}
+
+fn unquoted(value: &str) -> String {
+    value.replace(QUOTES, "").trim().to_owned()
 }
 
 /// Returns the times of a day, a month or a year.
@@ -149,9 +147,4 @@ fn period(text: &str, now: &Zoned) -> Option<Range<u64>> {
 pub(super) fn time_zone(name: Option<&str>) -> Result<TimeZone, Problem> {
     let zone = name.map_or(Ok(TimeZone::UTC), TimeZone::get);
     zone.map_err(|_| Problem::bad_request("`time_zone` must be an IANA time zone, such as Europe/Berlin"))
-}
-
-/// Refuses an operator. Clients show the text to the person who typed it.
-pub(super) fn wrong(detail: String) -> Problem {
-    Problem::new(Code::Invalid.into(), detail)
 }

@@ -109,3 +109,28 @@ async fn a_wrong_operator_is_explained_and_shows_no_private_room() {
         assert!(problem["detail"].as_str().unwrap().contains(detail), "{problem}");
     }
 }
+
+#[tokio::test]
+async fn a_wrong_operator_has_fields_for_other_languages() {
+    let node = team().await;
+    for (text, reason, operator, value) in [
+        ("from:@zed", "unknown_person", "from", "zed"),
+        ("in:@zed", "unknown_person", "in", "zed"),
+        ("channel:\"#no such\"", "unknown_room", "in", "no such"),
+        ("in:@bob", "no_direct_chat", "in", "bob"),
+        ("from:cora", "ambiguous", "from", "cora"),
+        ("has:wings", "bad_value", "has", "wings"),
+        ("on:", "bad_value", "on", ""),
+        ("from:ann from:bob", "repeated", "from", "bob"),
+        ("is:thread", "unsupported", "is", "thread"),
+        ("tea -\"says\"", "negation", "-", "says"),
+    ] {
+        let path = format!("/v1/search?q={}", query(text));
+        let reply = node.send_empty("GET", &path, &[("x-quorate-user", "ann")]).await;
+        let mut expected = json!({"reason": reason, "operator": operator, "value": value});
+        if reason == "ambiguous" {
+            expected["choices"] = json!(["from:@cora.v (Cora Valdés)", "from:@cora.w (Cora Wu)"]);
+        }
+        assert_eq!(reply.expect(422).json()["search"], expected, "{text}");
+    }
+}
