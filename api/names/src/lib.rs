@@ -12,9 +12,13 @@
 pub mod duration;
 #[doc(hidden)]
 pub mod email;
+mod emoji;
 pub mod invisible;
 #[doc(hidden)]
 pub mod people;
+
+#[doc(hidden)]
+pub use emoji::{is_standard_emoji, standard_emoji};
 
 /// Returns the reason why a new user or room cannot have this name, or `None` if it can.
 pub fn refusal(name: &str) -> Option<String> {
@@ -26,18 +30,6 @@ pub fn refusal(name: &str) -> Option<String> {
         "the name contains the invisible character U+{:04X}",
         u32::from(c)
     ))
-}
-
-/// Finds a standard emoji by its short name, as GitHub or Slack writes it, or by its Unicode name.
-#[doc(hidden)]
-pub fn standard_emoji(name: &str) -> Option<&'static emojis::Emoji> {
-    emojis::get_by_shortcode(name)
-        .or_else(|| emojis::get_by_shortcode(&name.replace('-', "_")))
-        .or_else(|| emojis::get_by_shortcode(name.strip_suffix("_face")?))
-        .or_else(|| {
-            let words = name.replace(['_', '-'], " ");
-            emojis::iter().find(|emoji| emoji.name() == words)
-        })
 }
 
 #[cfg(test)]

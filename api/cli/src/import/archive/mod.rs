@@ -3,7 +3,7 @@
 
 mod content;
 mod download;
-mod emoji_names;
+mod ends;
 mod files;
 mod json;
 mod model;
@@ -75,8 +75,9 @@ pub struct Archive {
     /// id. Repeat the option for more channels, or give '*' for all such channels
     #[arg(long, value_name = "CHANNEL")]
     public: Vec<String>,
-    /// Import this channel or person again although its room or user was deleted in Quorate. Give the name or the id
-    /// that the export uses. Repeat the option, or give '*' for all. Erased users stay erased
+    /// Import this channel or person again although its room or user was deleted in Quorate. If the members of a group
+    /// conversation have changed, copy it to the chat of its present members. Give the name or the id that the export
+    /// uses. Repeat the option, or give '*' for all. Erased users stay erased
     #[arg(long, value_name = "NAME")]
     recreate: Vec<String>,
     /// Import the person with this id although an erased user had the same name. Use it only if they are different

@@ -7,9 +7,9 @@ use std::io::{BufWriter, Write};
 use std::os::unix::fs::FileExt;
 
 use anyhow::{Context, Result};
+use quorate_names::standard_emoji;
 use serde::{Deserialize, Serialize};
 
-use super::emoji_names;
 use super::text::{Text, reaction_key_of};
 
 const SPOOL_FAILED: &str = "failed to use a temporary file; set TMPDIR to a folder with enough space";
@@ -113,8 +113,6 @@ pub(super) struct Attachment {
     pub(super) bytes: Option<u64>,
     /// Whether the content may be HTML of another size than `bytes`.
     pub(super) may_be_web_page: bool,
-    /// Whether the other system may have encoded the content anew, so that it is smaller than `bytes`.
-    pub(super) may_be_smaller: bool,
     /// The beginning of the content, which the message shows while the file is missing.
     pub(super) preview: String,
     pub(super) absence: Option<Absence>,
@@ -235,12 +233,12 @@ impl Export {
 
     /// Finds a standard emoji by any of its names.
     pub(super) fn find_emoji(&self, name: &str) -> Option<&'static emojis::Emoji> {
-        emoji_names::find(name).or_else(|| self.emoji_names.get(name).copied())
+        standard_emoji(name).or_else(|| self.emoji_names.get(name).copied())
     }
 
     /// Like `find_emoji`, but notes an unknown name, and gives the same answer whatever has been read so far.
     pub(super) fn note_emoji(&mut self, name: &str) -> Option<&'static emojis::Emoji> {
-        let found = emoji_names::find(name);
+        let found = standard_emoji(name);
         if found.is_none() && !name.starts_with("skin-tone-") {
             self.unknown_emoji.insert(name.to_owned());
         }

@@ -138,7 +138,7 @@ pub(super) const SAVED_PAGE: Reason = reason(
     "Import again with --download.",
 );
 pub(super) const CUT: Reason = reason(
-    "its content is smaller than the export states",
+    "its content is cut short",
     "Import again with --download, or with the whole file in the export. If the file is whole, add it by hand.",
 );
 pub(super) const EXTERNAL: Reason = reason(

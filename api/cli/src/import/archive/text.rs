@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use emojis::{Emoji, SkinTone};
+use quorate_names::standard_emoji;
 use quorate_state_machine::chat::previews::links;
 use serde::{Deserialize, Serialize};
 
-use super::emoji_names;
 use super::model::PersonId;
 use crate::import::markup::{self, Form, Piece, Style, markdown};
 
@@ -238,7 +238,7 @@ pub(super) fn forwarded(origin: &str) -> String {
 
 /// Returns the key of a reaction: the emoji with this name, or `:name:` for a custom one.
 pub(super) fn reaction_key(name: &str) -> String {
-    reaction_key_of(name, &mut emoji_names::find)
+    reaction_key_of(name, &mut standard_emoji)
 }
 
 pub(super) fn reaction_key_of(name: &str, find: FindEmoji<'_>) -> String {
@@ -247,7 +247,7 @@ pub(super) fn reaction_key_of(name: &str, find: FindEmoji<'_>) -> String {
 
 /// Replaces names such as `:tea:` with their emoji, except between backticks and in addresses, paths and times.
 pub(super) fn with_emoji(text: &str) -> String {
-    with_emoji_of(text, &mut emoji_names::find)
+    with_emoji_of(text, &mut standard_emoji)
 }
 
 pub(super) fn with_emoji_of(text: &str, find: FindEmoji<'_>) -> String {

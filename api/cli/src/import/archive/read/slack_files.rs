@@ -63,7 +63,6 @@ impl Index {
         let kind = file["mimetype"].text();
         // Slack sends a canvas or an e-mail as HTML, and a snippet may begin like it. None of them is an upload.
         let is_generated = kind.contains("slack-docs") || !["", "hosted"].contains(&file["mode"].text());
-        let is_clip = file["subtype"].text().starts_with("slack_");
         Attachment {
             name: name.to_owned(),
             path: self.find(id, name, bytes, is_foreign).unwrap_or_default().to_owned(),
@@ -71,7 +70,6 @@ impl Index {
             link: first(&LINKS.map(|field| file[field].text())).to_owned(),
             bytes,
             may_be_web_page: is_generated || kind.contains("html") && bytes.is_none(),
-            may_be_smaller: is_generated || is_clip || kind.starts_with("image/"),
             preview: match file["plain_text"].text().trim() {
                 "" => file["preview"].text().to_owned(),
                 _ => String::new(),

@@ -1,10 +1,10 @@
 //! Reads the formatting of a Slack message. Its rich text states the formatting exactly. Bots and old messages have
 //! only a text with signs.
 
+use quorate_names::standard_emoji;
 use serde_json::Value;
 
 use super::slack_text::{resolve, rich_text, unescape};
-use crate::import::archive::emoji_names;
 use crate::import::archive::json::Fields;
 use crate::import::archive::model::Export;
 use crate::import::archive::text::{reaction_key, with_emoji};
@@ -83,8 +83,8 @@ fn add_section(export: &mut Export, pieces: &mut Vec<Piece>, section: &Value) {
         let mut piece = match (element["type"].text(), reference(export, &markup, is_block)) {
             ("emoji", _) => {
                 let name = element["name"].text();
-                if let Some(emoji) = emoji_names::by_code_points(element["unicode"].text())
-                    && emoji_names::find(name).is_none()
+                if let Some(emoji) = emoji_by_code_points(element["unicode"].text())
+                    && standard_emoji(name).is_none()
                 {
                     export.emoji_names.insert(name.to_owned(), emoji);
                 }
@@ -107,4 +107,11 @@ fn add_section(export: &mut Export, pieces: &mut Vec<Piece>, section: &Value) {
     if is_block || pieces.last().is_none_or(|last| !last.text.ends_with('\n')) {
         pieces.push(Piece::words("\n"));
     }
+}
+
+/// Returns the emoji with these code points, such as `1f1e9-1f1ea`, without its skin tone.
+fn emoji_by_code_points(points: &str) -> Option<&'static emojis::Emoji> {
+    let sign = |point| char::from_u32(u32::from_str_radix(point, 16).ok()?);
+    let emoji = emojis::get(&points.split('-').map(sign).collect::<Option<String>>()?)?;
+    Some(emoji.with_skin_tone(emojis::SkinTone::Default).unwrap_or(emoji))
 }

@@ -104,9 +104,9 @@ fn no_message_shows_the_token_of_the_export() {
 
 #[test]
 fn rich_text_and_aliases_give_further_names_of_standard_emoji() {
-    let emoji = json!({"type": "emoji", "name": "scales", "unicode": "2696-fe0f"});
+    let emoji = json!({"type": "emoji", "name": "justice", "unicode": "2696-fe0f"});
     let blocks = json!([{"type": "rich_text", "elements": [{"type": "rich_text_section", "elements": [emoji]}]}]);
-    let message = json!({"ts": "1.0", "text": ":scales: :yes: :c: :lost:", "blocks": blocks,
+    let message = json!({"ts": "1.0", "text": ":justice: :yes: :c: :lost:", "blocks": blocks,
                          "reactions": [{"name": "yes", "users": ["U1"]}]});
     let list = json!({"yes": "alias:yep", "yep": "alias:white_check_mark", "own": "https://a.test/a",
                       "other": "alias:own", "c": "alias:other", "circle": "alias:circle"});
