@@ -1,6 +1,7 @@
 //! Tests what forwards and reminders show, to whom, and for how long.
 
 use quorate_state_machine::accounts::cleanup;
+use quorate_state_machine::chat::messages::forwards::restoring::fingerprint;
 use quorate_state_machine::engine::keys::Key;
 use quorate_state_machine::pruning::Pass;
 use quorate_state_machine::{RoomId, SpaceId, TrimRoom, View};
@@ -312,4 +313,39 @@ async fn a_reminder_shows_its_message_only_if_the_user_still_reads_it() {
         let expected = if stays { "den" } else { "direct:1:1" };
         assert_eq!(pluck(&listed["reminders"], "/about/room"), [expected]);
     }
+}
+
+#[tokio::test]
+async fn a_restored_forward_shows_only_what_the_caller_knows() {
+    let (node, _) = forwarded().await;
+    let of = |message: &Value| {
+        let sent_at: jiff::Timestamp = message["sent_at"].as_str().unwrap().parse().unwrap();
+        fingerprint(sent_at.as_millisecond() as u64, message["text"].as_str().unwrap())
+    };
+    let original = get(&node, "cy", ORIGINAL).await;
+    node.send_messages("hall", &["look"]).await;
+    let copy = "/v1/rooms/hall/messages/2";
+    let (comment, path) = (get(&node, "bob", copy).await, format!("{copy}/restore-forward"));
+    ask(&node, "cy", "PATCH", ORIGINAL, json!({"text": "later"}))
+        .await
+        .expect(200);
+    let restore = async |who: &str, known: &[String]| {
+        let body = json!({"original": {"room": "den", "seq": 1}, "text_rev": original["rev"], "known": known});
+        ask(&node, who, "POST", &path, body).await
+    };
+    restore("root", &[of(&comment)]).await.expect(409);
+    restore("root", &[of(&original)]).await.expect(409);
+    assert_eq!(get(&node, "bob", copy).await, comment);
+    restore("ann", &[of(&comment), of(&original)]).await.expect(403);
+    restore("root", &[of(&comment), of(&original)]).await.expect(204);
+    assert_eq!(get(&node, "bob", copy).await["forward"], true);
+    let shown = get(&node, "bob", &format!("{copy}/forwarded")).await;
+    assert_eq!(pluck(&shown["messages"], "/text"), ["secret"]);
+    assert!(!shown.to_string().contains("secret.txt"), "{shown}");
+
+    let before = revisions_after_cleanup(&node).await;
+    call(&node, "cy", "DELETE", ORIGINAL).await.expect(204);
+    assert!(is_each_later(&before, &revisions_after_cleanup(&node).await));
+    let shown = get(&node, "bob", &format!("{copy}/forwarded")).await;
+    assert_eq!(shown, json!({"messages": [], "gone": true}));
 }

@@ -211,10 +211,9 @@ fn an_edit_costs_the_same_in_a_long_room_and_after_many_edits() {
                 .response
                 .is_ok()
         );
-        // The edit reads eight rows: the store's counters, the cluster version, whether the audit log is on, the room,
-        // its counters, its Matrix timeline, the message and whether it has forwards. A scan also reads the newest earlier
-        // text, if any.
-        assert_eq!((counting.gets.get(), counting.pairs.get()), (8, edits.min(1) as usize));
+        // The edit reads seven rows: the store's counters, the cluster version, whether the audit log is on, the room,
+        // its counters, its Matrix timeline and the message. A scan also reads the newest earlier text, if any.
+        assert_eq!((counting.gets.get(), counting.pairs.get()), (7, edits.min(1) as usize));
         // The edit writes five rows: the store's counters, the message, its earlier text, a room event and the room's
         // counters.
         assert_eq!(state.into_changes().len(), 5);
@@ -229,8 +228,8 @@ fn an_edit_costs_the_same_in_a_long_room_and_after_many_edits() {
                 .response
                 .is_ok()
         );
-        // The redaction also reads the policy, whether it has forwards, and enough earlier texts to see that they are not few.
-        assert_eq!((counting.gets.get(), counting.pairs.get()), (9, edits.min(33) as usize));
+        // The redaction also reads the policy, and enough earlier texts to see that they are not few.
+        assert_eq!((counting.gets.get(), counting.pairs.get()), (8, edits.min(33) as usize));
         // The redaction writes the store's counters, the message, a room event and the room's counters. If there are
         // earlier texts, one range deletion removes them.
         assert_eq!(state.into_changes().len(), 4 + edits.min(1) as usize);

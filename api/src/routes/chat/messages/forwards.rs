@@ -104,7 +104,8 @@ async fn restore(call: Call) -> Result<Response, Problem> {
         original: original.map(|(room, seq)| (room, seq, Revision(body.text_rev))),
         known: body.known.0,
     };
-    call.write_no_content(call.write_intent()?, command).await
+    let committed = call.write_checked(call.write_intent()?, command).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
 pub(super) fn room_and_seq(message: wire::MessagePlace) -> Result<(String, Seq), Problem> {

@@ -2,6 +2,7 @@
 
 mod attachments;
 mod authors;
+mod forwards;
 mod old_room;
 
 use std::cmp::Reverse;
@@ -27,6 +28,7 @@ use serde_json::{Value, json};
 
 use self::attachments::Attachments;
 use self::authors::Authors;
+use self::forwards::Forwards;
 use self::old_room::{OldRoom, OldUser, inspect, write_pages};
 use super::source::{Kind, Source};
 use super::{deletions, now_us, private_dir};
@@ -97,12 +99,12 @@ pub async fn restore(
     let file = format!("{backup}-{}.jsonl", name.replace('/', "%2F"));
     let lines = work.path().join(file);
     let (mut authors, mut attachments) = (Authors::default(), Attachments::default());
-    let forwards = write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
+    let mut forwards = write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
     authors.look_up(client, &state, begun, namesakes).await?;
     if authors.has_erased() {
         // List the files again, without those of erased users.
         attachments = Attachments::default();
-        write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
+        forwards = write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
     }
     let lost = attachments.upload(client, (source, base), work.path()).await?;
     if authors.has_renamed() || !attachments.is_empty() {
@@ -119,6 +121,7 @@ pub async fn restore(
         Err(failure) => return Err(failure),
     };
     HoldPoint::RoomImported.reach().await;
+    let unshown = forwards.restore(client, &state, &old.room, target.name).await?;
     let (left_out, owner) = target.add_members(&old).await?;
     // A banned user's messages could not have been imported.
     let unbanned = target.ban(&old.bans).await?;
@@ -139,10 +142,9 @@ pub async fn restore(
         note_with_names(spared, &authors.renamed(true)),
         note_with_names(emptied, &authors.presumed_erased),
         note_with_names("these files were lost before the backup was taken", &lost),
-        (forwards > 0).then(|| {
+        (unshown > 0).then(|| {
             format!(
-                "forwards that have only their comment now: {forwards}, because the copy must not give access to \
-                 their originals"
+                "forwards whose original this cluster no longer has: {unshown} (below cluster version 7, all count)"
             )
         }),
         owner,
@@ -227,18 +229,18 @@ fn note_with_names(what: &str, names: &[String]) -> Option<String> {
     })
 }
 
-/// Returns the number of forwards among the messages.
+/// Returns the forwards among the messages.
 async fn write_lines(
     state: &Path,
     name: &str,
     path: &Path,
     authors: &mut Authors,
     attachments: &mut Attachments,
-) -> Result<u64, Failure> {
+) -> Result<Forwards, Failure> {
     let failed = || format!("failed to write {}", path.display());
     let file = File::create(path).with_context(failed).map_err(Failure::Local)?;
     let mut lines = BufWriter::new(file);
-    let (mut next, mut forwards) = (Some(Seq(0)), 0);
+    let (mut next, mut forwards) = (Some(Seq(0)), Forwards::default());
     while let Some(last) = next {
         next = inspect(state, |view| {
             write_pages(view, name, last, &mut lines, authors, attachments, &mut forwards)

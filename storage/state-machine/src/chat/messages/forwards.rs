@@ -5,6 +5,7 @@
 
 pub(crate) mod ending;
 pub mod reading;
+pub mod restoring;
 
 use super::{KIND_SYSTEM, NewMessage, SendMessages, has_new_message};
 use crate::access::encryption;
@@ -41,6 +42,23 @@ pub(crate) struct ForwardRow {
     /// A bit for each of [`FORMATS`] that the original had.
     formats: u32,
     files: Vec<FileId>,
+}
+
+impl ForwardRow {
+    /// Refers to the message as it is now.
+    fn of(Forwardable { at, row, .. }: &Forwardable, rev: Revision) -> Result<Self, Fatal> {
+        Ok(Self {
+            room: at.0,
+            seq: at.1,
+            rev,
+            text_rev: row.edited_at_ms.map_or(row.head.created_rev, |_| row.rev),
+            formats: FORMATS.iter().rev().fold(0, |bits, (key, value)| {
+                let all = row.attributes.as_deref().unwrap_or("{}");
+                bits << 1 | u32::from(attributes::has_pair(all, &format!("{key}:{value}")))
+            }),
+            files: files::unpack(&row.files.0)?.iter().map(|file| file.id).collect(),
+        })
+    }
 }
 
 /// Sends a message that shows another one. For anyone who may read that one without an admin's rights.
@@ -226,22 +244,22 @@ pub(super) fn attach<V: View>(
     let mut message = context.read().unrestricted().require(at::Message { room, seq })?;
     message.forward_rev.0 = Some(rev);
     context.put(at::Message { room, seq }, &message);
-    let Some(Forwardable { at, row, inner }) = original else {
+    let Some(original) = original else {
         return Ok(());
     };
-    let reference = ForwardRow {
-        room: at.0,
-        seq: at.1,
-        rev,
-        text_rev: row.edited_at_ms.map_or(row.head.created_rev, |_| row.rev),
-        formats: FORMATS.iter().rev().fold(0, |bits, (key, value)| {
-            let all = row.attributes.as_deref().unwrap_or("{}");
-            bits << 1 | u32::from(attributes::has_pair(all, &format!("{key}:{value}")))
-        }),
-        files: files::unpack(&row.files.0)?.iter().map(|file| file.id).collect(),
-    };
-    context.put(at::Forward { room, seq }, &reference);
-    for shown in inner.iter().map(|it| it.at).chain([at]) {
+    let reference = ForwardRow::of(&original, rev)?;
+    link(context, (room, seq), original, &reference)
+}
+
+/// Stores the reference of a forward, and notes the forward at each message that it shows.
+fn link<V: View>(
+    context: &mut Context<'_, V>,
+    (room, seq): (RoomId, Seq),
+    original: Forwardable,
+    reference: &ForwardRow,
+) -> Result<(), Fatal> {
+    context.put(at::Forward { room, seq }, reference);
+    for shown in original.inner.iter().map(|it| it.at).chain([original.at]) {
         ending::begin(context, shown, (room, seq))?;
     }
     Ok(())

@@ -6,7 +6,7 @@ mod long {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn a_group_chat_gets_an_owner_and_its_forwards_are_counted() {
+    async fn a_group_chat_gets_an_owner_and_keeps_its_forwards() {
         let site = Site::start(Cluster::options().nodes(1).accounts(true)).await;
         let cluster = &site.cluster;
         let ask = async |call: Call, status| cluster.expect(1, call, status).await.unwrap();
@@ -18,16 +18,45 @@ mod long {
         let chat = ask(open.as_user("ada"), 201).await.json().unwrap();
         let chat = chat["room"].as_str().unwrap();
         ask(Call::post(messages(chat), &json!({"text": "tea"})).as_user("ada"), 201).await;
-        let forward = json!({"original": {"room": chat, "seq": 1}});
-        let forward = Call::post(format!("/v1/rooms/{chat}/forwards"), &forward);
-        ask(forward.as_user("ada"), 201).await;
+        ask(
+            Call::post("/v1/rooms", &json!({"room": "den", "kind": "group"})).as_user("ada"),
+            201,
+        )
+        .await;
+        for text in ["kept", "redacted"] {
+            ask(Call::post(messages("den"), &json!({"text": text})).as_user("ada"), 201).await;
+        }
+        for (room, seq) in [(chat, 1), ("den", 1), ("den", 2), (chat, 3)] {
+            let forward = json!({"original": {"room": room, "seq": seq}});
+            let forward = Call::post(format!("/v1/rooms/{chat}/forwards"), &forward);
+            ask(forward.as_user("ada"), 201).await;
+        }
+        let edit = Call::new(reqwest::Method::PATCH, "/v1/rooms/den/messages/1").json(&json!({"text": "edited"}));
+        ask(edit.as_user("ada"), 200).await;
         site.schedule(&[]).await;
         site.backed_up(1).await;
 
+        ask(Call::delete("/v1/rooms/den/messages/2"), 204).await;
+        ask(Call::delete(format!("/v1/rooms/{chat}")), 204).await;
         let flags = ["--room", chat, "--to", "again"];
         let said = site.backup("restore", &flags, 0).await.stderr;
         assert!(said.contains("again is a group now, and ada is its owner"), "{said}");
-        assert!(said.contains("forwards that have only their comment now: 1"), "{said}");
+        assert!(
+            said.contains("forwards whose original this cluster no longer has: 1"),
+            "{said}"
+        );
+        let shown = async |seq: u64| {
+            let call = Call::get(format!("/v1/rooms/again/messages/{seq}/forwarded"));
+            let shown = ask(call.as_user("ada"), 200).await.json().unwrap();
+            let texts = shown["messages"].as_array().unwrap().iter().map(|it| &it["text"]);
+            json!([Vec::from_iter(texts), shown["gone"]])
+        };
+        assert_eq!(shown(2).await, json!([["tea"], false]));
+        assert_eq!(shown(3).await, json!([["kept"], false]));
+        assert_eq!(shown(4).await, json!([[], true]));
+        assert_eq!(shown(5).await, json!([["[Forwarded message]", "kept"], false]));
+        ask(Call::delete("/v1/rooms/den/messages/1"), 204).await;
+        assert_eq!(shown(3).await, json!([[], true]));
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -55,6 +55,9 @@ pub(super) fn begin<V: View>(
     let rev = context.rev;
     if context.read().row(at::Forwarded { room, seq })?.is_none() {
         context.put(at::Forwarded { room, seq }, &ForwardedRow { since: rev });
+        let mut message = context.read().unrestricted().require(at::Message { room, seq })?;
+        message.is_forwarded.0 = true;
+        context.put_invisible(at::Message { room, seq }, &message);
     }
     context.put(at::ForwardOf { room, seq, to, forward }, &ForwardOfRow(rev));
     Ok(())
@@ -80,7 +83,7 @@ pub(crate) fn end<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq)
 
 /// A new text ends the forwards, if the policy hides earlier texts.
 pub(crate) fn follow_edit<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq) -> Result<(), Fatal> {
-    if context.read().row(at::Forwarded { room, seq })?.is_some() && hides_earlier_texts(&context.read())? {
+    if hides_earlier_texts(&context.read())? {
         report(context, room, seq..Seq(seq.0 + 1))?;
     }
     Ok(())
