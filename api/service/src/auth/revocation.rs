@@ -11,6 +11,9 @@ use crate::error::Error;
 use crate::replica::{Level, ReadOptions, ReplicaError, SharedReplica};
 use crate::service::Service;
 
+/// The pause after the node has failed to read its state.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
 /// Returns a future that completes as soon as this node applies the end of the caller's session, or a suspension.
 /// Its value is the refusal that the caller now gets. It never completes for a caller without a session.
 pub fn session_ended(service: &Service, caller: &Caller) -> BoxFuture<'static, Error> {
@@ -28,16 +31,18 @@ pub fn session_ended(service: &Service, caller: &Caller) -> BoxFuture<'static, E
             for hint in &mut hints {
                 hint.mark_unchanged();
             }
-            match topics_of(&replica, timeout, Caller::Session(token)).await {
+            let pause_max = match topics_of(&replica, timeout, Caller::Session(token)).await {
                 Some(Err(rejection)) => return Error::refused(rejection),
                 Some(Ok(current)) if current != topics => {
                     topics = current;
                     continue;
                 }
-                _ => {}
-            }
-            let changes = hints.iter_mut().map(|hint| Box::pin(hint.changed()));
-            if select_all(changes).await.0.is_err() {
+                Some(Ok(_)) => Duration::MAX,
+                // The topics may be missing or outdated, so waiting only for them could miss the end.
+                None => RETRY_PAUSE,
+            };
+            let changes = select_all(hints.iter_mut().map(|hint| Box::pin(hint.changed())));
+            if let Ok((Err(_), ..)) = tokio::time::timeout(pause_max, changes).await {
                 return Error::from_replica(ReplicaError::ShuttingDown, true, "");
             }
         }

@@ -363,7 +363,7 @@ pub(super) fn store<V: View>(
         let row = context.read().require(at::Streaming { room, seq })?;
         context.delete(at::Streaming { room, seq });
         timers::unset(context, row.expires_ms(), Expiring::Message(room, seq));
-        context.announce(Change::BeforeEdit(room, seq, &message))?;
+        context.announce(Change::BeforeEdit(room, seq, None, &message))?;
     } else {
         context.announce(Change::Streamed)?;
     }

@@ -60,8 +60,8 @@ pub(crate) enum Change<'a> {
     /// A membership is about to move to its user's new name.
     BeforeMemberMove(RoomId, UserId),
 
-    /// This row will replace that of the message.
-    BeforeEdit(RoomId, Seq, &'a MessageRow),
+    /// The second row will replace that of the message. The first is the stored one, if the caller has it at hand.
+    BeforeEdit(RoomId, Seq, Option<&'a MessageRow>, &'a MessageRow),
     /// A message that is still streaming has changed.
     Streamed,
     BeforeRedaction(RoomId, Seq),

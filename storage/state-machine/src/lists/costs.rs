@@ -33,8 +33,8 @@ impl Command {
             }
             Command::SendMessages(it) => of_send(it),
             Command::StartStreaming(it) => 10 + of_send(&it.send),
-            // It reads each message of its chain, and marks the first.
             Command::SendButtons(it) => 10 + of_send(&it.send),
+            // It reads each message of its chain, and marks the first.
             Command::ForwardMessage(it) => MEDIUM + of_send(&it.send),
             Command::ImportMessages(it) => {
                 let amended = it.html.iter().flatten().map(|html| 2 + html.len() / ROW_BYTES);

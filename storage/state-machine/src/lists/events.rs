@@ -188,6 +188,11 @@ impl Topic {
         Self::named("grants", "")
     }
 
+    /// Returns the topic for a change of a user's account that may end some of their sessions, or let them rest.
+    pub(crate) fn account(user: UserId) -> Self {
+        Self::named("account", &user.0.to_string())
+    }
+
     /// Returns the topic for the end of what one key has made.
     pub(crate) fn made_by_key(key: Revision) -> Self {
         Self::named("made by key", &key.to_string())

@@ -250,6 +250,15 @@ fn the_end_of_a_grant_wakes_only_the_sessions_that_can_depend_on_it() {
             .filter(|(_, own)| own.iter().any(|it| topics.contains(it)));
         woken.map(|(number, _)| *number).collect::<Vec<_>>()
     };
+    let mut with_login = world.clone();
+    for (line, expected) in [
+        ("LinkIdentity ben https://login.example b false", &[][..]),
+        ("NoteRefusedLogin 1 https://login.example b", &[3, 4, 5, 6]),
+        ("LinkIdentity ada https://login.example a false", &[]),
+        ("NoteRefusedLogin 1 https://login.example a", &[]),
+    ] {
+        assert_eq!(woken_by(&mut with_login, line), expected, "{line}");
+    }
     assert_eq!(woken_by(&mut world.clone(), "RevokeKeyAndGrants ada 3"), [4]);
     assert_eq!(woken_by(&mut world, "strict-grants true"), [4, 5]);
     assert_eq!(woken_by(&mut world, "revoke-key ada 4"), [5]);

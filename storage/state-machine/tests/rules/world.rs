@@ -177,13 +177,14 @@ pub(crate) fn create_user(user: &str) -> Envelope {
     }))
 }
 
-/// Returns `cases` in `make test-long`, and a quarter of them otherwise.
+/// Returns whether the tests run as a part of `make test-long`.
+pub(crate) fn is_long_run() -> bool {
+    std::env::var_os("QUORATE_TEST_LONG").is_some()
+}
+
+/// Returns `cases` in a long run, and a quarter of them otherwise.
 pub(crate) fn cases_in_this_run(cases: u32) -> u32 {
-    if std::env::var_os("QUORATE_TEST_LONG").is_some() {
-        cases
-    } else {
-        cases / 4
-    }
+    if is_long_run() { cases } else { cases / 4 }
 }
 
 /// Checks a property with a fixed seed, so that every run has the same cases. Reports the smallest case that fails.

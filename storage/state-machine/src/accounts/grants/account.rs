@@ -1,16 +1,18 @@
 //! Records what happens to an account, as far as the things that derive from it depend on that.
 
 use super::{GRANTS, Rest, logins};
-use crate::accounts::{factors, sessions};
+use crate::accounts::factors;
 use crate::engine::account_state::AccountState;
 use crate::engine::prelude::*;
 use crate::entity::UserRole;
+use crate::lists::events::Topic;
 
 /// Ends all that was made in the user's name so far, except sessions and their devices. Takes no revision.
 pub(crate) fn end_all<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let rev = context.rev;
     change(context, user, |state| state.ended_before = rev)?;
-    sessions::wake_all(context, user)
+    context.wake(Topic::account(user));
+    Ok(())
 }
 
 /// Call it after the user has got a password or an identity.
@@ -94,7 +96,7 @@ pub(super) fn set_closed<V: View>(context: &mut Context<'_, V>, user: UserId, wh
     if before.map(|(_, rest)| rest) != why {
         let closed = why.map(|rest| (context.rev, rest));
         change(context, user, |state| state.closed = closed)?;
-        sessions::wake_all(context, user)?;
+        context.wake(Topic::account(user));
     }
     Ok(())
 }

@@ -10,6 +10,7 @@ use crate::accounts::sessions;
 use crate::engine::account_state::AccountState;
 use crate::engine::prelude::*;
 use crate::lists::changes::PendingChange;
+use crate::lists::events::Topic;
 use crate::policy::{self, Policy};
 
 /// For how long mails have texts if the policy sets no time.
@@ -180,7 +181,7 @@ impl Rules for LapseLogin {
         let now_ms = context.now_ms();
         if let Some(entry @ at::Vouched { user, .. }) = next_lapse(&context.read(), now_ms)? {
             context.delete_invisible(entry);
-            sessions::wake_all(context, user)?;
+            context.wake(Topic::account(user));
             let rooms = Delegation::new(Kind::LoginRoom, user, &Grant::of_login());
             if let Standing::Rests(Rest::NotVouched | Rest::Refused) = rooms.standing(&context.read(), now_ms)? {
                 let user = ResolvedUser::of(user, context.read().user(user)?);

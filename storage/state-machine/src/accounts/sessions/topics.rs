@@ -7,8 +7,8 @@ use crate::accounts::grants::Source;
 use crate::engine::prelude::*;
 use crate::lists::events::Topic;
 
-/// Returns the topics on which the caller's session depends, beside its own. Most sessions have none. Ask again after
-/// any of them, or the session's own, has been woken.
+/// Returns the topics on which the caller's session depends, beside its own. Most have only their account's. Ask
+/// again after any of them, or the session's own, has been woken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GetGrantTopics;
 
@@ -32,6 +32,7 @@ impl TypedQuery for GetGrantTopics {
         let Some((token, _)) = who.session else {
             return Ok(topics);
         };
+        topics.push(Topic::account(who.id));
         let session = read.require(at::Session { token })?;
         let mut depends_on_policy = session.terms.0.is_key || read.user(who.id)?.standing.0.closed.is_some();
         for &source in session.grant.0.sources() {
