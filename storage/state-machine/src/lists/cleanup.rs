@@ -181,10 +181,11 @@ enum Work {
     Upgrade,
     AppSweep,
     Forwards,
+    TopicBackfill,
 }
 
 impl Work {
-    const ALL: [Self; 18] = [
+    const ALL: [Self; 19] = [
         Self::Eviction,
         Self::RemovedFile,
         Self::EventRelease,
@@ -203,6 +204,7 @@ impl Work {
         Self::Upgrade,
         Self::AppSweep,
         Self::Forwards,
+        Self::TopicBackfill,
     ];
 
     fn is_pending<V: View + ?Sized>(self, read: &Reader<'_, V>) -> Result<bool, Fatal> {
@@ -224,6 +226,7 @@ impl Work {
             Self::Upgrade => has(KeyGroup::all::<at::UpgradeTask>()),
             Self::AppSweep => has(KeyGroup::all::<at::AppSweep>()),
             Self::Forwards => has(KeyGroup::all::<at::ForwardTask>()),
+            Self::TopicBackfill => has(KeyGroup::all::<at::TopicBackfill>()),
             Self::Renames => Ok(!read.renames()?.is_empty()),
             Self::Undo => Ok(has(KeyGroup::all::<at::RoomTask>())?
                 || has(KeyGroup::all::<at::UserTask>())?
@@ -254,6 +257,7 @@ impl Work {
             Self::Spreading => matrix::mirror::spreading::continue_next(context)?,
             Self::AppSweep => apps::continue_sweep(context)?,
             Self::Forwards => forwards::ending::continue_next(context)?,
+            Self::TopicBackfill => matrix::mirror::topics::continue_backfill(context)?,
             Self::Undo => undo::continue_work(context)?,
             Self::Cleanup => continue_user(context)?,
             Self::Upgrade => matrix::create::copying::continue_next(context)?,

@@ -56,8 +56,19 @@ pub(super) fn record<V: View>(
 
 pub(crate) fn of_topic<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Option<UserId>, Fatal> {
     let RoomAuthorsRow(authors) = read.row(at::RoomAuthors { room })?.unwrap_or_default();
-    let path = path_of(path_of(0, ATTRIBUTES), super::topic::KEY);
-    Ok(authors.get(&path).copied())
+    Ok(authors.get(&path_of_topic()).copied())
+}
+
+/// Names the author of a topic that the store has copied from a Matrix event.
+pub(crate) fn replace_of_topic<V: View>(context: &mut Context<'_, V>, room: RoomId, user: UserId) -> Result<(), Fatal> {
+    let mut authors = context.read().row(at::RoomAuthors { room })?.unwrap_or_default();
+    authors.0.insert(path_of_topic(), user);
+    context.put_invisible(at::RoomAuthors { room }, &authors);
+    Ok(())
+}
+
+fn path_of_topic() -> u64 {
+    path_of(path_of(0, ATTRIBUTES), super::topic::KEY)
 }
 
 /// Names the author of a title from before cluster version 6.

@@ -24,6 +24,12 @@ pub(crate) fn of(room: &RoomRow) -> String {
         .unwrap_or_default()
 }
 
+/// Returns whether the attribute has a value that is no text.
+pub(crate) fn is_of_app(room: &RoomRow) -> bool {
+    let all = room.attributes.as_deref().unwrap_or("{}");
+    attributes::value_of(all, KEY).is_some_and(|json| !json.starts_with('"'))
+}
+
 /// Returns the topic that an event sets.
 pub(crate) fn in_event(event: &TimelineRow) -> String {
     if event.kind != TOPIC || event.state_key.as_deref() != Some("") {
