@@ -296,9 +296,8 @@ impl Export {
     fn own_emoji(&self) -> Result<Vec<wire::Emoji>, Failure> {
         let (mut own, mut after) = (Vec::new(), None);
         loop {
-            let page = self.ask(ListEmoji::Page { after, limit: 500 })?;
-            let all = page.items.into_iter().map(emoji::view);
-            own.extend(all.filter(|it| it.created_by.as_ref() == Some(&self.user.user)));
+            let page = self.ask(ListEmoji::Own { after, limit: 500 })?;
+            own.extend(page.items.into_iter().map(emoji::view));
             let Some(last) = page.next else { return Ok(own) };
             after = Some(last);
         }

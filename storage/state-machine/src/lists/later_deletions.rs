@@ -14,6 +14,7 @@ use crate::accounts::grants::dismissal::handover;
 use crate::chat::files::DeleteFile;
 use crate::chat::files::references::FILE_ROOMS_MAX;
 use crate::chat::rooms::retained;
+use crate::chat::team::emoji::DeleteEmoji;
 use crate::chat::{edits, reactions};
 use crate::deletion::rooms::DeleteRoom;
 use crate::deletion::users::DeleteUser;
@@ -97,6 +98,7 @@ fn existed_at(view: &dyn View, fork: &dyn View, key: Key<'_>, bytes: &[u8], valu
         }
         Key::RetainedUser(key) => key.user < read.system()?.next_user,
         Key::User(key) => read.row(key)?.is_some_and(|row| !row.is_deleting.0),
+        Key::Emoji(_) => fork.get(bytes)?.as_deref() == Some(value),
         // The other cluster may have removed as unused a file that was attached after the fork.
         Key::File(_) if fork.get(bytes)?.as_deref() != Some(value) => false,
         Key::File(at::File { file }) => {
@@ -146,6 +148,7 @@ impl LaterDeletions {
                 ("grants", KeyGroup::all::<at::Grants>()),
                 ("users", KeyGroup::all::<at::User>()),
                 ("users_without_undo", KeyGroup::all::<at::RetainedUser>()),
+                ("emoji", KeyGroup::all::<at::Emoji>()),
                 ("files", KeyGroup::all::<at::File>()),
             ],
         };
@@ -317,6 +320,8 @@ impl LaterDeletions {
                 let user = read.require(key)?.name;
                 DeleteUser { user }.into()
             }
+            // An emoji never changes, so another row is a new one of the same name. An alias may have gone with its emoji.
+            Key::Emoji(key) if read.row(key)?.is_some() => DeleteEmoji { name: key.name.into() }.into(),
             Key::Grants(key) => return Ok(handover::repeat(context, &later, key.user)?),
             Key::File(key @ at::File { file }) if later.row(key)?.is_none() => match self.only {
                 Some(room) if read.row(at::FileRoom { file, room })?.is_none() => return Ok(()),

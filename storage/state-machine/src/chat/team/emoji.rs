@@ -36,6 +36,10 @@ pub(crate) struct EmojiCountRow(pub(crate) u64);
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct UserEmojiRow(u64);
 
+/// An entry in the index of emoji by their maker. All data is in the key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct MadeEmojiRow {}
+
 /// Checks a name, which must also fit into a reaction with its two colons.
 pub fn check_name(name: &str) -> Result<(), Rejection> {
     names::check_length("emoji", name, KEY_BYTES_MAX - 2)?;
@@ -111,6 +115,7 @@ impl Rules for AddEmoji {
             created_at_ms: context.wall_ms,
         };
         context.put(key, &row);
+        context.put(at::MadeEmoji { user, name: &self.name }, &MadeEmojiRow {});
         context.put(at::EmojiCount {}, &EmojiCountRow(all + 1));
         context.put(at::UserEmoji { user }, &UserEmojiRow(own + 1));
         pictures::change_uses(context, file, |uses| uses.emoji.push(self.name))?;
@@ -168,6 +173,7 @@ pub(crate) fn remove_names<V: View>(context: &mut Context<'_, V>, user: UserId, 
     }
     for name in names {
         context.delete(at::Emoji { name });
+        context.delete(at::MadeEmoji { user, name });
     }
     let EmojiCountRow(all) = context.read().require(at::EmojiCount {})?;
     let UserEmojiRow(own) = context.read().require(at::UserEmoji { user })?;
@@ -196,6 +202,8 @@ pub enum ListEmoji {
     Page { after: Option<String>, limit: u32 },
     /// Those of these names that exist.
     Named(Vec<String>),
+    /// A page of those that the caller has made, ordered by name.
+    Own { after: Option<String>, limit: u32 },
 }
 
 impl TypedQuery for ListEmoji {
@@ -206,12 +214,12 @@ impl TypedQuery for ListEmoji {
     }
 
     fn may_take_long(&self) -> bool {
-        matches!(self, Self::Page { limit, .. } if is_long(*limit))
+        matches!(self, Self::Page { limit, .. } | Self::Own { limit, .. } if is_long(*limit))
     }
 
     fn check(&self) -> Result<(), Rejection> {
         match self {
-            Self::Page { limit, .. } => check_limit(*limit),
+            Self::Page { limit, .. } | Self::Own { limit, .. } => check_limit(*limit),
             Self::Named(names) if names.len() > LOOKUP_MAX => {
                 let detail = format!("name: at most {LOOKUP_MAX} emoji can be looked up at once");
                 Err(Rejection::new(Code::BadRequest, detail))
@@ -240,6 +248,18 @@ impl TypedQuery for ListEmoji {
                 };
                 let all = KeyGroup::all::<at::Emoji>();
                 Ok(list(read, all, after, *limit, item, |last: &Emoji| last.name.clone())?)
+            }
+            Self::Own { after, limit } => {
+                let user = who.id;
+                let after = after
+                    .as_deref()
+                    .map(|name| at::MadeEmoji { user, name }.encode(read.space));
+                let item = |key: &[u8], _: &[u8]| {
+                    let name = at::MadeEmoji::decode(key)?.name;
+                    entity(name, read.require(at::Emoji { name })?).map(Some)
+                };
+                let own = KeyGroup::of::<at::MadeEmoji>(user);
+                Ok(list(read, own, after, *limit, item, |last: &Emoji| last.name.clone())?)
             }
             Self::Named(names) => {
                 let mut items = Vec::new();

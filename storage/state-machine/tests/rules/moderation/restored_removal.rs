@@ -1,5 +1,6 @@
-//! Tests that a restore which repeats the deletion of an admin also repeats the take-over before it.
+//! Tests that a restore repeats the deletion of an emoji, and with that of an admin also the take-over before it.
 
+use quorate_state_machine::chat::team::emoji::ListEmoji;
 use quorate_state_machine::later_deletions::LaterDeletions;
 use quorate_state_machine::{Caller, GetPosition};
 
@@ -59,4 +60,36 @@ fn a_restore_keeps_the_passwords_that_were_taken_over() {
         "create-user max password_hash=hash;update-user max role=admin;delete-user ann",
     );
     assert_eq!(signing_in(&restored, users), ["by-new", "by-root"]);
+}
+
+#[test]
+fn a_restore_does_not_bring_back_deleted_emoji() {
+    let mut backup = World::default();
+    play(
+        &mut backup,
+        "raise-version 7;create-user ada;upload 9 picture side=1;add-emoji other 9",
+    );
+    for (file, name) in ["gone", "kept", "replaced"].into_iter().enumerate() {
+        let lines = format!("@ada upload 1{file} picture side=1;@ada add-emoji {name} 1{file}");
+        play(&mut backup, &format!("{lines};@ada AddEmoji {name}2 1 {name}"));
+    }
+    // The files stay for another day.
+    let mut later = backup.clone();
+    play(
+        &mut later,
+        "DeleteEmoji gone;DeleteEmoji kept2;DeleteEmoji replaced;AddEmoji replaced 1 kept",
+    );
+
+    let mut memory = backup.memory.clone();
+    let mut deletions = LaterDeletions::new(backup.query(Caller::Root, GetPosition).revision, None, 0);
+    while let Some(changes) = deletions.next(&memory, &later.memory, &backup.memory).unwrap() {
+        memory.write(changes);
+    }
+    let restored = World::from_memory(memory);
+    let names = |question: ListEmoji| {
+        let page = restored.query(Caller::User("ada".to_owned()), question).answer.unwrap();
+        Vec::from_iter(page.items.into_iter().map(|emoji| emoji.name))
+    };
+    assert_eq!(names(ListEmoji::Page { after: None, limit: 9 }), ["kept", "other"]);
+    assert_eq!(names(ListEmoji::Own { after: None, limit: 9 }), ["kept"]);
 }
