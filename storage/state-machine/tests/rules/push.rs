@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use quorate_state_machine::accounts::cleanup::{self, ContinueCleanup};
+use quorate_state_machine::chat::messages::reminders::PutReminder;
 use quorate_state_machine::chat::push::badges::FindFallenCounts;
-use quorate_state_machine::chat::push::content::{Person, RoomLabel};
+use quorate_state_machine::chat::push::content::{Person, RoomLabel, Text};
 use quorate_state_machine::chat::push::{
     ClaimDue, ClaimIntoOutbox, DueRange, FindDue, GetNotices, GetNotifications, GetPushKey, ListDevices, ListOutbox,
     Notification, NotifyLevel, OutboxEntry, PushCursor, RefreshNotice, SettleOutbox, has_devices,
 };
 use quorate_state_machine::engine::keys::Key;
-use quorate_state_machine::{Caller, Command, EntryMeta, Revision, SpaceId};
+use quorate_state_machine::{Caller, Command, EntryMeta, Revision, Seq, SpaceId};
 
 use crate::bus;
 use crate::new_epoch::begin_new_epoch;
@@ -248,6 +249,39 @@ fn only_a_scheduled_note_is_a_reminder_also_in_a_thread() {
             expected,
             "{lines}"
         );
+    }
+}
+
+#[test]
+fn a_reminder_without_a_note_quotes_its_message_while_the_user_may_read_it() {
+    let quoted = |note: &str, later: &str| {
+        let mut world = expecting_invitations("@bob put-member den ann; @bob send den secret");
+        let reminder = PutReminder {
+            name: "a".to_owned(),
+            at_ms: 0,
+            text: note.to_owned(),
+            about: Some(("den".to_owned(), Seq(1))),
+        };
+        let mut put = root(reminder.into());
+        put.caller = Caller::User("ann".to_owned());
+        let rev = world.apply(EntryMeta::default(), &put).revision;
+        for line in [&format!("SendScheduled 0 {rev} 1 0 None"), later] {
+            bus::run(&mut world, 0, line).response.unwrap();
+        }
+        let due = &find(&world).unwrap().due;
+        let mut notices = world.query(Caller::Root, GetNotices { due }).answer.unwrap();
+        notices.retain(|notice| notice.room == "direct:1:1");
+        let again = world.query(Caller::Root, RefreshNotice(&notices[0])).answer.unwrap();
+        assert_eq!(again.as_ref(), notices.first());
+        notices[0].content.body.text.clone()
+    };
+    for (note, later, expected) in [
+        ("", "tick", "secret"),
+        ("answer", "tick", "answer"),
+        ("", "remove-member den ann", "Reminder about a message"),
+        ("", "redact den 1", "Reminder about a message"),
+    ] {
+        assert_eq!(quoted(note, later), Text::Plain(expected.to_owned()), "{later}");
     }
 }
 

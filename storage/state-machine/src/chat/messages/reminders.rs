@@ -128,6 +128,25 @@ pub(super) fn attach<V: View>(
     forwards::attach(context, (notes, sent), original)
 }
 
+/// Returns the message that a notification quotes in place of a reminder that has no text of the user's. Returns `None`
+/// unless the user may still read that message in its own room.
+pub(crate) fn quoted<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    (room, seq): (RoomId, Seq),
+    reminder: &MessageRow,
+) -> Result<Option<MessageRow>, Fatal> {
+    if reminder.text.as_deref() != Some(TEXT_DEFAULT) {
+        return Ok(None);
+    }
+    let (chain, _) = forwards::reading::follow(read, read.unrestricted().row(at::Forward { room, seq })?)?;
+    let who = read.caller_by_id(reminder.sender, read.system()?.elapsed_ms)?;
+    let (Some((room, seq)), Some(who)) = (chain.first().map(|it| it.at), who) else {
+        return Ok(None);
+    };
+    let readable = split_fatal(read_as_user(read, &who, &read.room(room)?.name, seq))?;
+    Ok(readable.ok().map(|(_, message)| message))
+}
+
 /// Lists the caller's reminders that have not arrived, the earliest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListReminders;
