@@ -161,6 +161,7 @@ impl Service {
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(presence::task(&service));
             runtime.spawn(crate::scheduled::run(Arc::downgrade(&service)));
+            runtime.spawn(crate::auth::hand_over::sweep(Arc::downgrade(&service)));
             runtime.spawn(cut_off::run(Arc::downgrade(&service)));
             runtime.spawn(push::sender::run(Arc::downgrade(&service.push)));
             runtime.spawn(push::outbox::run(Arc::downgrade(&service.push)));

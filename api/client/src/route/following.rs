@@ -98,11 +98,12 @@ impl Shared {
         timeout(ANSWER_TIME_MAX, Box::pin(exchange)).await.ok()?
     }
 
-    /// Returns the list of the first node that is ready.
-    async fn current_list(&self) -> Option<NodeList> {
+    /// Returns the list of the first node that is ready. Once the cluster is known, no other cluster's list counts.
+    async fn current_list(&self, known: &NodeList) -> Option<NodeList> {
         let urls = self.route().urls_from_preferred();
         for url in urls {
-            if let Some(list) = self.list_at(&url).await.filter(|list| list.current) {
+            let is_ours = |list: &NodeList| known.tag.is_empty() || list.cluster_id == known.cluster_id;
+            if let Some(list) = self.list_at(&url).await.filter(|list| list.current && is_ours(list)) {
                 self.route().record_proxy(&url, &list);
                 return Some(list);
             }
@@ -111,10 +112,10 @@ impl Shared {
     }
 
     /// Adds each node that answers as a member of the cluster. Returns whether all did.
-    async fn add_reachable(&self, urls: Vec<String>, cluster_id: Option<&str>) -> bool {
+    async fn add_reachable(&self, urls: Vec<String>, cluster_id: &str) -> bool {
         let add = async |url: String| {
             let answer = self.list_at(&url).await;
-            let is_member = answer.is_some_and(|list| cluster_id.is_none_or(|id| id == list.cluster_id));
+            let is_member = answer.is_some_and(|list| list.cluster_id == cluster_id);
             if is_member {
                 self.route().add(&url);
             }
@@ -133,7 +134,7 @@ async fn follow(client: Weak<Shared>, changed: Arc<Notify>) -> Option<()> {
         sleep(pause).await;
         let shared = client.upgrade()?;
         let asked_at = Instant::now();
-        let answer = shared.current_list().await;
+        let answer = shared.current_list(&list).await;
         let is_lost = answer.is_none();
         pause = if is_lost { (pause * 2).min(QUIET / 2) } else { PAUSE };
         if let Some(answer) = answer {
@@ -145,14 +146,14 @@ async fn follow(client: Weak<Shared>, changed: Arc<Notify>) -> Option<()> {
         }
         let missing = shared.route().missing_nodes(&list);
         if is_lost || retry_at.is_none_or(|at| at <= asked_at) {
-            let has_all = shared.add_reachable(missing, Some(&list.cluster_id)).await;
+            let has_all = shared.add_reachable(missing, &list.cluster_id).await;
             retry_at = (!has_all).then(|| Instant::now() + retry_pause);
             retry_pause = (retry_pause * 2).min(RETRY_PAUSE_MAX);
         }
         if is_lost {
-            // The caller has named these URLs, and a restored cluster may have returned to them.
+            // The caller has named these URLs, and the cluster may have returned to them.
             let given = shared.route().given_that_left();
-            shared.add_reachable(given, None).await;
+            shared.add_reachable(given, &list.cluster_id).await;
         } else {
             shared.route().drop_unlisted(&list);
         }

@@ -1,10 +1,11 @@
 //! Holds what a chat page takes along when it moves to this node's origin (ADR 63). A browser keeps its storage by
 //! origin, and a session in the URL would stay in the browser's history.
 
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Mutex, MutexGuard, Weak};
 use std::time::{Duration, Instant};
 
 use super::oidc::random_text;
+use crate::service::Service;
 
 /// A page opens the new origin at once, so this only has to cover loading the page.
 const LIFETIME: Duration = Duration::from_secs(60);
@@ -72,6 +73,15 @@ impl HandOvers {
         let mut all = self.0.lock().expect("no holder of the list panics");
         all.retain(|held| held.until > now);
         all
+    }
+}
+
+/// Drops expired hand-overs, because they hold tokens.
+pub(crate) async fn sweep(service: Weak<Service>) {
+    loop {
+        tokio::time::sleep(LIFETIME).await;
+        let Some(service) = service.upgrade() else { return };
+        drop(service.hand_overs.unexpired(Instant::now()));
     }
 }
 

@@ -10,6 +10,8 @@ import { moveTo } from "./hand-over.js";
 
 /** The pause before each attempt. In this time a replacement that has begun to vote usually ends. */
 const PAUSE_MS = 2000;
+/** The pause after a move has failed. The page takes no input while it tries one. */
+const RETRY_PAUSE_MS = 15_000;
 /** Somebody who keeps typing delays the page by at most this many pauses. */
 const TYPING_PAUSES_MAX = 5;
 /** A reload may get an outdated copy of the page. It is repeated for the same list only after this time. */
@@ -37,11 +39,16 @@ export function followNodes(following: Following): void {
 }
 
 async function catchUp(following: Following): Promise<void> {
+  let notBefore = 0;
   for (let pauses = 0; isOutdated(following); pauses++) {
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     const step = await nextStep(following);
     if (!step || !isTyping() || pauses >= TYPING_PAUSES_MAX) {
-      const isLeaving = step && !step.isOnlyByHand && !isBusy() && (await step.run());
+      const mayRun = step && !step.isOnlyByHand && performance.now() >= notBefore && !isBusy();
+      const isLeaving = mayRun && (await step.run());
+      if (mayRun) {
+        [pauses, notBefore] = [0, performance.now() + (isLeaving ? 0 : RETRY_PAUSE_MS)];
+      }
       nodesChange.value = step && !isLeaving ? () => void runByHand(step) : undefined;
     }
   }

@@ -42,12 +42,14 @@ export async function moveTo(node: string): Promise<boolean> {
       throw new Error(`status ${response.status}`);
     }
     const { ticket } = (await response.json()) as components["schemas"]["HandOverTicket"];
-    // Somebody else may get this origin's address.
-    const clear = () => {
-      keys.forEach((key) => localStore?.removeItem(key));
-    };
+    // Somebody else may get this origin's address. The drafts stay, in case they do not arrive.
+    const clear = () => localStore?.removeItem(SESSION_KEY);
     addEventListener("pagehide", clear, { signal: AbortSignal.timeout(ANSWER_MS_MAX) });
+    // Only this navigation may name the page's origin to another, because the new page takes that as proof.
+    const policy = document.querySelector('meta[name="referrer"]');
+    policy?.setAttribute("content", "origin");
     location.replace(`${node}/?${PARAMETER}=${ticket}${location.hash}`);
+    policy?.setAttribute("content", "same-origin");
     // The page ends here. If the user stops the navigation, it becomes usable again.
     await new Promise((resolve) => setTimeout(resolve, ANSWER_MS_MAX));
     return true;
@@ -67,7 +69,8 @@ export async function arrive(): Promise<void> {
     const { content, user, origin } = (await response.json()) as components["schemas"]["TakenHandOver"];
     const present = JSON.parse(localStore?.getItem(SESSION_KEY) ?? "null") as { user: string } | null;
     // Anybody can make a link with a ticket. It must not sign the user in as somebody else, or send in their name.
-    if (content && origin && document.referrer === `${origin}/` && (!present || present.user === user)) {
+    const isFromOtherNode = origin && origin !== location.origin && document.referrer === `${origin}/`;
+    if (content && isFromOtherNode && (!present || present.user === user)) {
       Object.entries(JSON.parse(content) as Record<string, string>).forEach(store);
     }
   } finally {

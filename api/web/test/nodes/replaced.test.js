@@ -26,7 +26,8 @@ test("an open page and running bots outlast all first nodes", LONG, async (t) =>
   await page.getByLabel("User name").fill("ada");
   await page.getByLabel("Password", { exact: true }).fill("a long enough password");
   await page.keyboard.press("Enter");
-  await page.locator(".app").waitFor();
+  await page.getByRole("dialog", { name: "Add a second factor" }).waitFor();
+  await page.keyboard.press("Escape");
 
   await run("user", "create", "bot");
   await run("room", "create", "general", "--member=ada", "--member=bot");

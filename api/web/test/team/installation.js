@@ -63,7 +63,9 @@ export async function install(t) {
     async replace(old, id) {
       const printed = await run(first(), "node", "token", "create", `--replace=${old}`);
       await setUp(id, "join", printed.match(/qj1_\S+/)[0]);
-      await eventually(async () => (await status(id)).nodes.every((node) => node.id !== old), `node ${old} has left`);
+      // The command fails while a leader that leaves has no successor.
+      const hasLeft = async () => (await status(id).catch(() => undefined))?.nodes.every((node) => node.id !== old);
+      await eventually(hasLeft, `node ${old} has left`);
       await kill(old);
     },
 

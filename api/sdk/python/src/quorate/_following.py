@@ -104,11 +104,11 @@ class Following:
             self._retry_pause_s = PAUSE_S if is_changed else min(2 * self._retry_pause_s, RETRY_PAUSE_MAX_S)
             # A client that was given only https never sends its token unencrypted.
             schemes = ("https:", *(url[:5] for url in self._given if url.startswith("http:")))
-            has_all = await self._add_reachable((url for url in listed.urls if url.startswith(schemes)), listed)
+            has_all = await self._add_reachable(url for url in listed.urls if url.startswith(schemes))
             self._retry_at = math.inf if has_all else monotonic() + self._retry_pause_s
         if not newest:
-            # The caller has named these URLs, and a restored cluster may have returned to them.
-            await self._add_reachable(self._given, None)
+            # The caller has named these URLs, and the cluster may have returned to them.
+            await self._add_reachable(self._given)
         elif addresses:
             # Somebody else may get the address of a node that has left.
             for node in [node for node in self._nodes.all if node.url in self._members]:
@@ -121,12 +121,11 @@ class Following:
                 return listed
         return None
 
-    async def _add_reachable(self, urls: Iterable[str], cluster: NodeList | None) -> bool:
+    async def _add_reachable(self, urls: Iterable[str]) -> bool:
         """Adds each further node that answers as a member of the cluster. Returns whether all did."""
 
         async def add(url: str) -> bool:
-            answer = await self._list_at(url)
-            if answer is None or answer.cluster_id != (cluster or answer).cluster_id:
+            if await self._list_at(url) is None:
                 return False
             self._nodes.all.append(Node(url))
             self._members.add(url)
@@ -136,13 +135,15 @@ class Following:
         return all(await asyncio.gather(*(add(url) for url in set(urls) if _address(url) not in in_use)))
 
     async def _list_at(self, url: str) -> NodeList | None:
+        """Returns None if no node answers there. Once the cluster is known, no other cluster's list counts."""
         if not self._is_on or self._http.is_closed:
             return None
         with suppress(*NETWORK_ERRORS, httpx.InvalidURL, TimeoutError, ValueError, LookupError, TypeError):
             async with asyncio.timeout(ANSWER_S_MAX):
                 body = (await self._http.get(f"{url}/v1/nodes", timeout=None, follow_redirects=False)).json()
             urls = [checked_url(str(node["url"])) for node in body["nodes"][:NODES_MAX]]
-            return NodeList(body["cluster_id"], body["tag"], body["current"], urls)
+            if self._list is None or body["cluster_id"] == self._list.cluster_id:
+                return NodeList(body["cluster_id"], body["tag"], body["current"], urls)
         return None
 
 

@@ -8,13 +8,13 @@ import { Quorate } from "../../dist/index.js";
 import { eventually } from "../until.js";
 
 async function startNode(t, list, cluster_id = "ours") {
-  const node = { requests: [], status: 200 };
+  const node = { requests: [], status: 200, cluster_id, current: true };
   const server = createServer(({ url, headers }, response) => {
     node.requests.push(`${url} ${headers.authorization ?? "without token"}`);
     const tag = list.join();
     const nodes = list.map((url, id) => ({ id, url, joining: false }));
     response.writeHead(url === "/v1/nodes" ? 200 : node.status, { "x-quorate-node-list": tag, connection: "close" });
-    response.end(JSON.stringify({ cluster_id, tag, current: true, proxied: false, nodes }));
+    response.end(JSON.stringify({ cluster_id: node.cluster_id, tag, current: node.current, proxied: false, nodes }));
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close());
@@ -57,7 +57,12 @@ describe("following the cluster", { concurrency: true }, () => {
     const before = tokensAt(first);
     await client.get("/v1/me");
     assert.equal(client.node, second.url);
-    second.status = 503;
+    // During an election, another cluster answers at the former address.
+    [second.status, second.current, first.cluster_id] = [503, false, "other"];
+    list.push("no URL");
+    await assert.rejects(client.get("/v1/me"));
+    const asked = first.requests.length;
+    await eventually(() => first.requests.length > asked + 1, "the former address was asked twice");
     await assert.rejects(client.get("/v1/me"));
     assert.deepEqual([tokensAt(first), tokensAt(foreign)], [before, 0]);
   });

@@ -131,11 +131,11 @@ export class Following {
     if (isChanged || !newest || this.#retryAt <= dueAt) {
       const pauseMs = isChanged ? PAUSE_MS : Math.min(2 * this.#retryPauseMs, RETRY_PAUSE_MAX_MS);
       const missing = listed.filter((url) => this.#mayUse(url) && !this.#isInUse(url));
-      const hasAll = await this.#addReachable(missing, list?.cluster_id);
+      const hasAll = await this.#addReachable(missing);
       [this.#retryPauseMs, this.#retryAt] = [pauseMs, hasAll ? Infinity : performance.now() + pauseMs];
     }
     if (!newest) {
-      // The app has named these URLs, and a restored cluster may have returned to them.
+      // The app has named these URLs, and the cluster may have returned to them.
       await this.#addReachable(this.#given.filter((url) => !this.#isInUse(url)));
     } else if (listed.length > 0) {
       // Somebody else may get the address of a node that has left.
@@ -153,7 +153,7 @@ export class Following {
   async #currentList(): Promise<NodeList | undefined> {
     for (const url of new Set([this.#nodes.preferred, ...this.#nodes.urls])) {
       const list = this.#isResting ? undefined : await this.listAt(url);
-      if (list?.current) {
+      if (list?.current && this.#isOurs(list)) {
         return list;
       }
     }
@@ -161,10 +161,10 @@ export class Following {
   }
 
   /** Adds each node that answers as a member of the cluster. Returns whether all did. */
-  async #addReachable(urls: readonly string[], clusterId?: string): Promise<boolean> {
+  async #addReachable(urls: readonly string[]): Promise<boolean> {
     const add = async (url: string) => {
       const list = this.#isResting ? undefined : await this.listAt(url);
-      const isMember = list ? list.cluster_id === (clusterId ?? list.cluster_id) : false;
+      const isMember = list !== undefined && this.#isOurs(list);
       if (isMember) {
         this.#nodes.add(url);
         this.#members.add(url);
@@ -172,6 +172,11 @@ export class Following {
       return isMember;
     };
     return (await Promise.all(urls.map(add))).every(Boolean);
+  }
+
+  /** Once the cluster is known, no other cluster's list counts. */
+  #isOurs({ cluster_id }: NodeList): boolean {
+    return cluster_id === (this.list?.cluster_id ?? cluster_id);
   }
 
   #isInUse(url: string): boolean {
