@@ -45,14 +45,15 @@ describe("buttons", LONG, () => {
     await checkAppearance(page, "phone-buttons");
     await page.setViewportSize(size);
 
-    // The author removes the button while the press is on its way.
+    // The author changes the question while the press is on its way.
     await page.route("**/presses", async (route) => {
       await says("status", "Sending “Approve”…");
-      await room.edit(1, { buttons: BUTTONS.slice(2) });
+      await room.edit(1, "Deploy version 7, and drop the database?");
       await route.continue();
     });
     await button("Approve").press("Enter");
-    await says("alert", "“Approve” was not sent. The message has changed, and no longer offers this.");
+    await says("alert", "“Approve” was not sent. The message has just changed. Read it again.");
+    await room.edit(1, { buttons: BUTTONS.slice(2) });
     await button("Approve").waitFor({ state: "detached" });
     assert.ok(await message.evaluate((row) => row === document.activeElement));
     await checkAppearance(page, "buttons-refused");

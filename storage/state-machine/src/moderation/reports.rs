@@ -103,7 +103,8 @@ impl Rules for ReportMessage {
                 .into_iter()
                 .flatten()
                 .chain(&further_texts)
-                .map(String::len);
+                .map(String::len)
+                .chain([message.buttons.0.len()]);
             quota::charge_messages(context, 1, reason.len() + copied.sum::<usize>())?;
             let row = ReportRow {
                 room,

@@ -33,9 +33,10 @@ export function Buttons({ room, message }: { room: Room; message: StoredMessage 
     if (error instanceof QuorateError && error.outcome === "unknown") {
       return own.unknown(label);
     }
+    const { code = "", detail = "" } = error instanceof QuorateError ? error : {};
+    const hasChanged = code === "conflict" || code === "precondition_failed";
     // Nodes tell the two conflicts apart only in `detail`.
-    const conflict = error instanceof QuorateError && error.code === "conflict" ? error.detail : undefined;
-    const reason = conflict?.startsWith("the author") ? own.authorGone : conflict ? own.changed : errorText(error);
+    const reason = !hasChanged ? errorText(error) : detail.startsWith("the author") ? own.authorGone : own.changed;
     return `${own.notSent(label)} ${reason}`;
   }
 
@@ -50,7 +51,7 @@ export function Buttons({ room, message }: { room: Room; message: StoredMessage 
     const label = isolated((option ?? button).label);
     setOutcome({ state: "sending", label, rev });
     try {
-      await room.press(seq, button.id, option?.id);
+      await room.press(seq, button.id, option?.id, { rev: message.streaming ? undefined : rev });
       setOutcome({ state: "sent", label, rev });
     } catch (error) {
       setOutcome({ state: "failed", text: explain(error, label) });

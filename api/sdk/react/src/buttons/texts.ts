@@ -11,7 +11,7 @@ const en = {
   sent: (label: string) => `“${label}” was sent.`,
   notSent: (label: string) => `“${label}” was not sent.`,
   unknown: (label: string) => `“${label}” may not have been sent. It is safe to try again.`,
-  changed: "The message has changed, and no longer offers this.",
+  changed: "The message has just changed. Read it again.",
   authorGone: "The author of the message has left.",
   readOnly: "Only those who may write here can press these buttons.",
 };
@@ -25,7 +25,7 @@ const zh: typeof en = {
   sent: (label) => `已发送“${label}”。`,
   notSent: (label) => `“${label}”未发送。`,
   unknown: (label) => `“${label}”可能未发送。可以放心重试。`,
-  changed: "消息已更改，不再提供此选项。",
+  changed: "消息刚刚已更改，请重新阅读。",
   authorGone: "消息的作者已离开。",
   readOnly: "只有可以在此发言的人才能使用这些按钮。",
 };

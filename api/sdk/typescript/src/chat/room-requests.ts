@@ -18,7 +18,7 @@ export class RoomRequests extends Store {
   readonly name: string;
   readonly #quorate: UserApi;
   /** The last press, if it may have been stored without an answer. */
-  #unsettledPress: { what: string; key: string } | undefined;
+  #unsettledPress: { what: string; headers: Record<string, string> } | undefined;
 
   /** @internal */
   constructor(quorate: UserApi, name: string) {
@@ -61,18 +61,20 @@ export class RoomRequests extends Store {
 
   /**
    * Presses a button of a message, or chooses an `option` of a list. If the last call failed with the outcome "unknown",
-   * the same call repeats that press, so that it is stored once.
+   * the same call repeats that press, so that it is stored once. With the `rev` that the user has seen, it fails with
+   * `precondition_failed` if the message has changed since.
    */
-  async press(seq: number, button: string, option?: string): Promise<void> {
+  async press(seq: number, button: string, option?: string, { rev }: { rev?: number | undefined } = {}): Promise<void> {
     const what = JSON.stringify([seq, button, option]);
-    const key = this.#unsettledPress?.what === what ? this.#unsettledPress.key : randomId();
-    const input = { path: { room: this.name, seq }, body: { button, option }, headers: { "idempotency-key": key } };
+    const fresh = { "idempotency-key": randomId(), ...(rev !== undefined && { "if-match": `"${rev}"` }) };
+    const headers = this.#unsettledPress?.what === what ? this.#unsettledPress.headers : fresh;
+    const input = { path: { room: this.name, seq }, body: { button, option }, headers };
     try {
       await this.#quorate.post("/v1/rooms/{room}/messages/{seq}/presses", input);
       this.#unsettledPress = undefined;
     } catch (error) {
       if (error instanceof QuorateError && error.outcome === "unknown") {
-        this.#unsettledPress = { what, key };
+        this.#unsettledPress = { what, headers };
       } else if (error instanceof QuorateError && !error.retryable) {
         this.#unsettledPress = undefined;
       }
