@@ -15,7 +15,7 @@ use crate::admission::rate_limit::RateLimiter;
 use crate::admission::user_rate::UserRate;
 use crate::audit::{self, Audit};
 use crate::auth::accounts::Accounts;
-use crate::auth::hand_over::HandOvers;
+use crate::auth::hand_over::{self, HandOvers};
 use crate::auth::issuers::Issuers;
 use crate::auth::key_use::KeyUse;
 use crate::auth::password::Hasher;
@@ -68,7 +68,7 @@ pub struct Service {
     #[doc(hidden)]
     pub previews: Fetcher,
     #[doc(hidden)]
-    pub hand_overs: HandOvers,
+    pub hand_overs: Arc<HandOvers>,
     pub audit: Arc<Audit>,
     /// Cancelled when the server begins to shut down, which ends all streams.
     pub closing: CancellationToken,
@@ -148,7 +148,7 @@ impl Service {
             hubs: Mutex::default(),
             checks,
             tails: Tails::default(),
-            hand_overs: HandOvers::default(),
+            hand_overs: Arc::default(),
             ephemeral_rate: RateLimiter::new(signals::RATE),
             replica,
             limits,
@@ -161,7 +161,7 @@ impl Service {
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(presence::task(&service));
             runtime.spawn(crate::scheduled::run(Arc::downgrade(&service)));
-            runtime.spawn(crate::auth::hand_over::sweep(Arc::downgrade(&service)));
+            runtime.spawn(hand_over::sweep(Arc::downgrade(&service.hand_overs)));
             runtime.spawn(cut_off::run(Arc::downgrade(&service)));
             runtime.spawn(push::sender::run(Arc::downgrade(&service.push)));
             runtime.spawn(push::outbox::run(Arc::downgrade(&service.push)));

@@ -1,6 +1,8 @@
 //! The list of this node's peers. A peer is identified by its cluster id, node id and store id. Its address is only the
 //! last one reported for it.
 
+mod listing;
+
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, RwLock};
@@ -8,8 +10,8 @@ use std::time::Instant;
 
 use tokio::sync::watch;
 
+use self::listing::Listing;
 use super::confirmed::{Confirmations, Progress};
-use super::listing::Listing;
 use crate::config::InitialMember;
 use crate::raft::types::{Member, Membership};
 

@@ -22,7 +22,6 @@
 //! | [`tls`] | TCP with TLS on top, and certificates that identify nodes |
 //! | [`refusal_log`] | logs why peers are refused |
 //! | `transfers` | how far the transfers of snapshots are |
-//! | `listing` | the members as clients learn of them |
 //! | `client_urls` | calls other nodes as a client does |
 //! | [`gossip`] | typing, presence and other short-lived information |
 
@@ -31,7 +30,6 @@ pub mod append_stream;
 pub(crate) mod backups;
 #[doc(hidden)]
 pub mod client_urls;
-mod listing;
 pub mod confirmed;
 pub mod connection;
 pub mod files;

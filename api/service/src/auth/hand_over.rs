@@ -4,9 +4,6 @@
 use std::sync::{Mutex, MutexGuard, Weak};
 use std::time::{Duration, Instant};
 
-use super::oidc::random_text;
-use crate::service::Service;
-
 /// A page opens the new origin at once, so this only has to cover loading the page.
 const LIFETIME: Duration = Duration::from_secs(60);
 /// A user's further hand-over replaces that user's oldest.
@@ -43,7 +40,7 @@ impl HandOvers {
         if own.len() >= PER_USER_MAX {
             all.remove(own[0]);
         }
-        let ticket = random_text();
+        let ticket = hex::encode(rand::random::<[u8; 32]>());
         all.push(Held {
             ticket: ticket.clone(),
             until: now + LIFETIME,
@@ -77,11 +74,11 @@ impl HandOvers {
 }
 
 /// Drops expired hand-overs, because they hold tokens.
-pub(crate) async fn sweep(service: Weak<Service>) {
+pub(crate) async fn sweep(hand_overs: Weak<HandOvers>) {
     loop {
         tokio::time::sleep(LIFETIME).await;
-        let Some(service) = service.upgrade() else { return };
-        drop(service.hand_overs.unexpired(Instant::now()));
+        let Some(all) = hand_overs.upgrade() else { return };
+        drop(all.unexpired(Instant::now()));
     }
 }
 
