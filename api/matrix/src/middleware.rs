@@ -128,6 +128,8 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
     let is_matrix = !oauth::assistants::has_path(parts.uri.path());
     let server_name = match is_matrix {
         true => app.server_name().await?,
+        // A token must not work again when an admin turns assistants back on.
+        false if parts.uri.path() == "/oauth/revoke" => "",
         false => assistants::origin(service).map(|_| "").map_err(oauth::not_offered)?,
     };
     let path = RawPathParams::from_request_parts(&mut parts, &())

@@ -24,6 +24,10 @@ const WORDS_CHARS_MAX: usize = 1000;
 pub(crate) fn show(content: &Content, chars_max: usize) -> ShownNotification {
     let (own, language) = (&CATALOGUE.notifications, Language::of(content.language.as_deref()));
     let (sender, label) = (name_of(&content.sender), title_of(&content.label, language));
+    let sender = match &content.body.assistant {
+        Some(name) => format!("{} (via assistant {})", isolated(&sender), isolated(name)),
+        None => sender,
+    };
     let (title, sender, text) = match (content.event, &content.label) {
         (Event::Invitation, RoomLabel::Named(_)) => {
             let text = own.invites_to_room.fill(language, &[("sender", &isolated(&sender))]);
@@ -74,6 +78,7 @@ fn text_of(content: &Content, language: Language, chars_max: usize) -> String {
             mentioned,
             files,
             memo,
+            ..
         },
     ) = (&CATALOGUE.notifications, &*content.body);
     let is_ringing = content.event == Event::RingingCall;

@@ -43,7 +43,7 @@ async fn disconnect(call: Call) -> Result<Response, Problem> {
     call.write_no_content(intent, DisconnectAssistant(session)).await
 }
 
-fn render(it: Connected) -> wire::Assistant {
+pub(super) fn render(it: Connected) -> wire::Assistant {
     let mut shown = wire::Assistant::default();
     (shown.assistant, shown.name, shown.address) = (it.session.0, it.name, it.address);
     (shown.write, shown.all_rooms) = (it.may_write, it.rooms.is_none());

@@ -19,6 +19,7 @@ use quorate_state_machine::accounts::bot_keys::ListKeys;
 use quorate_state_machine::accounts::export::{AsUser, ListMade, Made, MadeItem, MadePage};
 use quorate_state_machine::accounts::factors::GetFactors;
 use quorate_state_machine::accounts::mail::addresses::GetAddress;
+use quorate_state_machine::accounts::sessions::assistants::ListAssistants;
 use quorate_state_machine::chat::files::File;
 use quorate_state_machine::chat::invite_links::ListInviteLinks;
 use quorate_state_machine::chat::mentions::groups::ListUserGroups;
@@ -244,6 +245,8 @@ impl Export {
         let identities = identities.map(|it| json!({"issuer": it.issuer, "subject": it.subject}));
         let sessions = self.ask(ListSessions { user: None })?.into_iter();
         let sessions = sessions.map(|it| json!({"device": it.device, "created_at": format_ms(it.created_at_ms)}));
+        let assistants = self.ask(ListAssistants)?.into_iter().map(super::assistants::render);
+        let assistants: Vec<_> = assistants.collect();
         let blocked = self.ask(ListBlocked)?.into_iter();
         let blocked = blocked.map(|(user, at_ms)| json!({"user": user, "at": format_ms(at_ms)}));
         let invitations = self.ask(ListInvitations)?.into_iter();
@@ -274,6 +277,7 @@ impl Export {
             .field("email", &super::mail::render(self.ask(GetAddress)?))
             .field("identities", &identities.collect::<Value>())
             .field("sessions", &sessions.collect::<Value>())
+            .optional("assistants", Some(assistants).filter(|all| !all.is_empty()))
             .object("factors", factors::render(&self.ask(GetFactors::default())?))
             .list("invite_links", own_links.map(|link| invite_links::render(link, now_ms)))
             .list("keys", keys.iter().map(|key| keys::render(key, now_ms)))

@@ -58,7 +58,7 @@ function Choices({ path, asked }: { path: string; asked: Asked }): VNode {
           ? texts.tooMany(asked.rooms_max)
           : "";
   const allow = async () => {
-    const body = { write, rooms: isAll ? "all" : [...chosen] };
+    const body = { name: asked.name, write, rooms: isAll ? "all" : [...chosen] };
     location.replace((await oauth<{ redirect: string }>("POST", path, body)).redirect);
   };
   const cancel = () => {

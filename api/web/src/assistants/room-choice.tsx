@@ -17,7 +17,11 @@ export function RoomChoice({ chosen, onChange }: Properties): VNode {
   const wanted = filter.trim().toLowerCase();
   // Sorted by title, so that a new message moves no checkbox away from under the pointer.
   const shown = chat.rooms
-    .map((room) => ({ name: room.name, title: titleOf(room), isDirect: room.isDirect || room.isGroupChat || room.isNotes }))
+    .map((room) => ({
+      name: room.name,
+      title: titleOf(room),
+      isDirect: room.isDirect || room.isGroupChat || room.isNotes,
+    }))
     .filter(({ name, title, isDirect }) => `${title} ${isDirect ? "" : name}`.toLowerCase().includes(wanted))
     .sort(
       (a, b) => Number(a.isDirect) - Number(b.isDirect) || a.title.localeCompare(b.title, undefined, { numeric: true }),

@@ -218,7 +218,9 @@ test("each step works at another node without the leader, and the token works on
   assert.deepEqual([await ping(), (await refresh(`${two}/oauth/token`, tokens)).status], [404, 404]);
   await turn(true);
   assert.equal(await ping(), 200);
+  await turn(false);
   await ask("/oauth/revoke", { form: { token: tokens.refresh_token } });
+  await turn(true);
   assert.deepEqual([await ping(), await ping(later.access_token)], [401, 200]);
 });
 
@@ -240,11 +242,16 @@ test("a client's id can be the URL of a document, which the node fetches only wh
   const closed = await start(t, 1, "--mcp");
   const refused = await closed.ask(`/oauth/consent?${closed.query(client)}`, { token: closed.session, json });
   assert.deepEqual([refused.body.error, fetches], ["invalid_client", 0]);
+  const local = closed.query(client, { redirect_uri: "http://127.0.0.1:2/back" });
+  const unnamed = (await closed.ask(`/oauth/consent?${local}`, { token: closed.session })).body;
+  assert.deepEqual([unnamed.name, unnamed.publisher, fetches], ["localhost", null, 0]);
 
   const { ask, session, query, redeem, mcp } = await start(t, 1, "--mcp", "--outgoing-allow=127.0.0.1");
   assert.deepEqual([(await ask(`/oauth/consent?${query(client)}`)).status, fetches], [401, 0]);
   const agree = (more) => ask(`/oauth/consent?${query(client, more)}`, { token: session, json });
   assert.equal((await agree({ client_id: `${client_id}?other` })).body.error, "invalid_client");
+  const renamed = await ask(`/oauth/consent?${query(client)}`, { token: session, json: { ...json, name: "Coffee" } });
+  assert.equal(renamed.status, 400);
   const { redirect } = (await agree()).body;
   const { access_token } = (await redeem(client, redirect)).body;
   assert.equal((await mcp(access_token)).status, 200);

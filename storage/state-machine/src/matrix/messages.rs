@@ -66,6 +66,12 @@ pub(super) fn with_assistant(row: &MessageRow, text: &str) -> Option<String> {
     Some(format!("(via assistant {name})\n\n{text}"))
 }
 
+/// Removes that line from an edit, because a Matrix client sends back the text that it has shown.
+pub(super) fn without_assistant(row: &MessageRow, text: &str) -> Option<String> {
+    let line = with_assistant(row, "")?;
+    Some(text.strip_prefix(line.trim_end())?.trim_start_matches('\n').to_owned())
+}
+
 /// A cheaper [`native_contents`] for a message that has nothing but a text.
 pub(super) fn bare_content(row: &MessageRow, text: &str) -> Option<String> {
     let is_bare = row.files.0.is_empty() && row.mentions.0.is_none() && row.thread.0.or(row.reply_to).is_none();

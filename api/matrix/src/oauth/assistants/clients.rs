@@ -20,7 +20,7 @@ use crate::oauth::{pack, public_url, refusal, unpack};
 /// A larger or slower document is refused.
 const DOCUMENT_BYTES_MAX: usize = 16 << 10;
 const DOCUMENT_TIMEOUT: Duration = Duration::from_secs(10);
-/// A node fetches so many documents at once, and one for each user. A further request gets 503.
+/// A node fetches so many documents at once, and one for each user. A further one counts as failed.
 const FETCHES_MAX: usize = 8;
 /// The browser handles these schemes itself, or passes them on to a place that the person cannot see.
 const REFUSED_SCHEMES: [&str; 16] = [
@@ -85,21 +85,33 @@ impl Client {
         if !(url.scheme() == "https" || is_local) || url.path() == "/" || url.fragment().is_some() {
             return Err(failed("must have an https URL with a path, and without a fragment"));
         }
-        let _turn = call.app.document_fetches.begin(user)?;
-        let headers = HeaderMap::from_iter([(header::ACCEPT, HeaderValue::from_static("application/json"))]);
-        let outgoing = &call.service.outgoing;
-        let request = Box::pin(outgoing.request(Method::GET, id, headers, Vec::new(), DOCUMENT_BYTES_MAX));
-        // One text for all failures, so that it tells nothing about the networks which the node may reach.
-        let answer = tokio::time::timeout(DOCUMENT_TIMEOUT, request).await.ok();
-        let answer = answer
-            .and_then(Result::ok)
-            .filter(|(head, _)| head.status == StatusCode::OK);
-        let client = answer.and_then(|(_, body)| parse_json::<Self>(str::from_utf8(&body).ok()?).ok());
+        let body = match download(call, id, user).await {
+            Ok(body) => body,
+            Err(why) => {
+                let host = url.host_str();
+                tracing::info!(host, why, "failed to fetch the metadata document of an assistant");
+                let redirect = call.param("redirect_uri").unwrap_or_default();
+                return Self::unpublished(url, redirect).ok_or_else(|| failed("could not be fetched"));
+            }
+        };
+        let client = str::from_utf8(&body)
+            .ok()
+            .and_then(|text| parse_json::<Self>(text).ok());
         let client = client.filter(|client| client.client_id.as_deref() == Some(id));
-        let client =
-            client.ok_or_else(|| failed("could not be fetched, is malformed, or names another `client_id`"))?;
+        let client = client.ok_or_else(|| failed("is malformed, or names another `client_id`"))?;
         let publisher = url.host_str().map(str::to_owned);
         Ok(Self { publisher, ..client })
+    }
+
+    /// Stands in for a client whose document this node cannot get. It has no name, and no more than registering would give.
+    fn unpublished(id: &Url, redirect_uri: &str) -> Option<Self> {
+        let redirect = parse(redirect_uri)?;
+        (is_loopback(&redirect) || redirect.origin() == id.origin()).then(|| Self {
+            client_id: None,
+            redirect_uris: vec![redirect_uri.to_owned()],
+            client_name: None,
+            publisher: None,
+        })
     }
 
     /// Returns the URL if the client has named it. On loopback, any port will do (RFC 8252).
@@ -126,6 +138,24 @@ impl Client {
     }
 }
 
+/// Returns a document, or the reason for the log. A user must not learn from it which networks the node may reach.
+async fn download(call: &Call<'_>, url: &str, user: UserId) -> Result<Vec<u8>, String> {
+    let _turn = call
+        .app
+        .document_fetches
+        .begin(user)
+        .ok_or("too many documents are being fetched")?;
+    let headers = HeaderMap::from_iter([(header::ACCEPT, HeaderValue::from_static("application/json"))]);
+    let outgoing = &call.service.outgoing;
+    let request = Box::pin(outgoing.request(Method::GET, url, headers, Vec::new(), DOCUMENT_BYTES_MAX));
+    match tokio::time::timeout(DOCUMENT_TIMEOUT, request).await {
+        Ok(Ok((head, body))) if head.status == StatusCode::OK => Ok(body),
+        Ok(Ok((head, _))) => Err(format!("the status is {}", head.status)),
+        Ok(Err(error)) => Err(error.to_string()),
+        Err(_) => Err("no answer in time".to_owned()),
+    }
+}
+
 /// The users for whom a document is being fetched. The lock is held only to add or remove one.
 #[derive(Default)]
 pub(crate) struct Fetches(Mutex<BTreeSet<UserId>>);
@@ -133,14 +163,9 @@ pub(crate) struct Fetches(Mutex<BTreeSet<UserId>>);
 struct Turn<'a>(&'a Fetches, UserId);
 
 impl Fetches {
-    fn begin(&self, user: UserId) -> Result<Turn<'_>, Error> {
+    fn begin(&self, user: UserId) -> Option<Turn<'_>> {
         let mut users = self.0.lock().expect("nothing panics while it holds the lock");
-        match users.len() < FETCHES_MAX && users.insert(user) {
-            true => Ok(Turn(self, user)),
-            false => Err(Error::unavailable(
-                "another client's document is being fetched: try again",
-            )),
-        }
+        (users.len() < FETCHES_MAX && users.insert(user)).then(|| Turn(self, user))
     }
 }
 

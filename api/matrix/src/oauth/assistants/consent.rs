@@ -32,6 +32,8 @@ struct Asked {
 struct Choice {
     write: bool,
     rooms: Rooms,
+    /// The name that the person was shown. A document may have changed since.
+    name: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -65,7 +67,7 @@ pub(crate) async fn describe(call: &Call<'_>) -> Reply {
 
 /// Records the caller's consent, and answers with the URL that gives the client its code.
 pub(crate) async fn give(call: &Call<'_>) -> Reply {
-    let Choice { write, rooms } = call.json()?;
+    let Choice { write, rooms, name } = call.json()?;
     let rooms = match rooms {
         Rooms::Chosen(names) => Some(names),
         Rooms::Word(word) if word == "all" => None,
@@ -74,6 +76,9 @@ pub(crate) async fn give(call: &Call<'_>) -> Reply {
     let asked = Asked::of(call).await?;
     if let Some((code, text)) = asked.problem {
         return Err(refusal(code, text));
+    }
+    if name.is_some() && name != asked.app.name {
+        return Err(Error::invalid("the assistant's name has changed: reload the page"));
     }
     let may_write = write && wants_write(call);
     let code = pack(&Grant {

@@ -75,6 +75,8 @@ pub struct Body {
     pub mentioned: Vec<Person>,
     /// The names of the first files that are not deleted. A name may be empty.
     pub files: Vec<String>,
+    /// The name of the assistant that wrote the message for its sender.
+    pub assistant: Option<String>,
     pub memo: Memo,
 }
 
@@ -219,6 +221,7 @@ impl Body {
             text: Text::of(message),
             mentioned,
             files,
+            assistant: message.assistant.0.clone(),
             memo: Memo {
                 rev: Some(message.rev),
                 words: OnceLock::new(),

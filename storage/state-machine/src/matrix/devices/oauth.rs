@@ -11,7 +11,7 @@ use crate::accounts::factors;
 use crate::accounts::issuers::logout;
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::apps::App;
-use crate::accounts::sessions::assistants::{Consent, check_count};
+use crate::accounts::sessions::assistants::{ASSISTANTS, Consent, check_count};
 use crate::accounts::sessions::refresh::{self, NewPair};
 use crate::accounts::sessions::row::SessionRow;
 use crate::accounts::sessions::{self, NewSession};
@@ -321,7 +321,8 @@ impl RedeemCode {
 /// Call it after a session that is no device's has begun with a password or a passkey.
 pub(super) fn note_own_sign_in<V: View>(context: &mut Context<'_, V>, session: &SessionRow) -> Result<(), Stop> {
     let (read, user, began) = (context.read(), session.user, session.began);
-    if context.version >= OAUTH && matrix::is_ready(&read)? && has_identity(&read, user)? {
+    let has_oauth = context.version >= ASSISTANTS || context.version >= OAUTH && matrix::is_ready(&read)?;
+    if has_oauth && has_identity(&read, user)? {
         context.put_invisible(at::OwnSignIn { user, began }, &OwnSignInRow {});
     }
     Ok(())

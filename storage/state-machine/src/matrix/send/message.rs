@@ -119,6 +119,10 @@ pub(super) fn send<V: View>(
                 messages::set_text(&mut content[NEW_CONTENT], &text);
                 messages::set_text(&mut content, &text);
             }
+            if let Some(text) = messages::without_assistant(row, native_text(&content[NEW_CONTENT], context.version)) {
+                messages::set_text(&mut content[NEW_CONTENT], &text);
+                messages::set_text(&mut content, &text);
+            }
             if row.forward_rev.0.is_some() {
                 let text = forwards::edited_body(native_text(&content[NEW_CONTENT], context.version));
                 messages::set_text(&mut content[NEW_CONTENT], &text);
