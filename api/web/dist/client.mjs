@@ -34,8 +34,8 @@ function withOutcome(error, outcome) {
   if (!(error instanceof QuorateError)) {
     return error;
   }
-  const { code, status, detail, requestId, retryable, cause, sessionFault } = error;
-  const problem = { code, status, detail, request_id: requestId, retryable, cause, outcome };
+  const { code, status, detail, requestId, retryable, cause, search: search2, sessionFault } = error;
+  const problem = { code, status, detail, request_id: requestId, retryable, cause, search: search2, outcome };
   return new QuorateError({ ...problem, sessionFault }, error.retryAfterMs);
 }
 var QuorateError;
@@ -66,6 +66,8 @@ var init_error = __esm({
        * `getJwt` failed.
        */
       sessionFault;
+      /** For a wrong operator of a search: the `reason`, and what was typed. With it, an app can word the error itself. */
+      search;
       constructor(problem, retryAfterMs) {
         super(problem.detail === "" ? problem.title : problem.detail);
         this.code = problem.code ?? "unreachable";
@@ -77,8 +79,53 @@ var init_error = __esm({
         this.cause = problem.cause ?? void 0;
         this.retryAfterMs = retryAfterMs;
         this.sessionFault = problem.sessionFault;
+        this.search = problem.search;
       }
     };
+  }
+});
+
+// ../sdk/typescript/src/util/abort.ts
+function abortWith(controller, reason) {
+  const signal = controller.signal;
+  if (!signal.aborted && !("reason" in signal)) {
+    Object.defineProperty(signal, "reason", { value: reason });
+  }
+  controller.abort(reason);
+}
+function abortReason(signal) {
+  if (!signal?.aborted || signal.reason !== void 0) {
+    return signal?.reason;
+  }
+  const reason = defaultReasons.get(signal) ?? namedError("AbortError", "the call was aborted");
+  defaultReasons.set(signal, reason);
+  return reason;
+}
+function throwIfAborted(signal) {
+  if (signal?.aborted) {
+    throw abortReason(signal);
+  }
+}
+async function withTimeLimit(ms, work) {
+  const limit = new AbortController();
+  const timer = setTimeout(() => {
+    limit.abort();
+  }, ms);
+  timer.unref?.();
+  try {
+    return await work(limit.signal);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+function namedError(name, message) {
+  return typeof DOMException === "function" ? new DOMException(message, name) : Object.assign(new Error(message), { name });
+}
+var defaultReasons;
+var init_abort = __esm({
+  "../sdk/typescript/src/util/abort.ts"() {
+    "use strict";
+    defaultReasons = /* @__PURE__ */ new WeakMap();
   }
 });
 
@@ -90,7 +137,7 @@ function sleepInBackground(ms, ...signals) {
   return wait(ms, signals, true);
 }
 async function wait(ms, signals, isInBackground) {
-  signals.forEach((signal) => signal?.throwIfAborted());
+  signals.forEach(throwIfAborted);
   await new Promise((resolve) => {
     const done = () => {
       clearTimeout(timer);
@@ -103,7 +150,7 @@ async function wait(ms, signals, isInBackground) {
     }
     signals.forEach((signal) => signal?.addEventListener("abort", done));
   });
-  signals.forEach((signal) => signal?.throwIfAborted());
+  signals.forEach(throwIfAborted);
 }
 function onOnline(listener) {
   const page = globalThis;
@@ -130,6 +177,7 @@ var TIMER_MAX_MS;
 var init_time = __esm({
   "../sdk/typescript/src/util/time.ts"() {
     "use strict";
+    init_abort();
     TIMER_MAX_MS = 2 ** 31 - 1;
   }
 });
@@ -174,19 +222,42 @@ var init_coalesce = __esm({
 });
 
 // ../sdk/typescript/src/util/utf8.ts
-var encoder, decoder;
+function toUtf8(text) {
+  if (typeof TextEncoder === "function") {
+    return new TextEncoder().encode(text);
+  }
+  const whole = text.replace(/[\ud800-\udbff][\udc00-\udfff]|[\ud800-\udfff]/g, (unit) => unit[1] ? unit : "�");
+  const bytes = encodeURIComponent(whole).match(/%..|./g) ?? [];
+  return Uint8Array.from(bytes, (byte) => byte[1] ? parseInt(byte.slice(1), 16) : byte.charCodeAt(0));
+}
+function fromUtf8(bytes) {
+  if (typeof TextDecoder === "function") {
+    return new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
+  }
+  return decodeURIComponent(Array.from(bytes, (byte) => `%${byte.toString(16).padStart(2, "0")}`).join(""));
+}
+function boundaryAt(bytes, byte) {
+  let offset = Math.min(byte, bytes.length);
+  while (((bytes[offset] ?? 0) & 192) === 128) {
+    offset -= 1;
+  }
+  return offset;
+}
 var init_utf8 = __esm({
   "../sdk/typescript/src/util/utf8.ts"() {
     "use strict";
-    encoder = new TextEncoder();
-    decoder = new TextDecoder("utf-8", { ignoreBOM: true });
   }
 });
 
 // ../sdk/typescript/src/util/random.ts
 function randomId() {
-  const bytes = crypto.getRandomValues(new Uint8Array(16));
+  const runtime = globalThis;
+  const bytes = runtime.crypto?.getRandomValues?.(new Uint8Array(16)) ?? uniqueBytes();
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+function uniqueBytes() {
+  const now = Date.now();
+  return Uint8Array.from({ length: 16 }, (_, index) => index < 5 ? now / 256 ** index : Math.random() * 256);
 }
 var init_random = __esm({
   "../sdk/typescript/src/util/random.ts"() {
@@ -294,7 +365,7 @@ var init_channel = __esm({
       #flush() {
         let bytes = 0;
         const messages = this.#queue.filter((message, index) => {
-          bytes += encoder.encode(JSON.stringify(message)).length + ",".length;
+          bytes += toUtf8(JSON.stringify(message)).length + ",".length;
           return index === 0 || bytes <= PACKET_BYTES_MAX;
         });
         if (messages.length > 0) {
@@ -739,6 +810,7 @@ var init_membership = __esm({
     init_coalesce();
     init_random();
     init_time();
+    init_abort();
     RENEW_MS = 15e3;
     RETRY_MS2 = 1e3;
     FINAL_CODES = ["conflict", "forbidden", "not_found", "not_a_member", "banned", "unauthenticated"];
@@ -808,7 +880,7 @@ var init_membership = __esm({
         while (this.#hasJoined && this.seq !== void 0 && !signal.aborted) {
           try {
             const members = await this.#load(this.seq, signal);
-            signal.throwIfAborted();
+            throwIfAborted(signal);
             this.#handlers.listed(members);
             return;
           } catch (error) {
@@ -1203,10 +1275,11 @@ init_time();
 // ../sdk/typescript/src/client/jwt.ts
 init_error();
 init_time();
+init_abort();
 var JWT = /^[\w=-]+\.[\w=-]+\.[\w=-]+$/;
 async function askForJwt({ getJwt, getJwtMs = 1e4 }, signal, { wrapsErrors = false } = {}) {
   const sessionFault = "jwt_unavailable";
-  signal.throwIfAborted();
+  throwIfAborted(signal);
   const answered = new AbortController();
   const timeOut = sleep(getJwtMs, signal, answered.signal).then(() => {
     throw new QuorateError({ detail: `getJwt gave no answer within ${getJwtMs / 1e3} s`, sessionFault });
@@ -1227,6 +1300,23 @@ async function askForJwt({ getJwt, getJwtMs = 1e4 }, signal, { wrapsErrors = fal
   return jwt.trim();
 }
 
+// ../sdk/typescript/src/client/cluster/urls.ts
+function normalUrl(text) {
+  const runtime = globalThis;
+  const url = runtime.URL?.canParse?.(text) ? new URL(text) : void 0;
+  const [, origin, path = ""] = /^(https?:\/\/(?:\[[\da-f:.]+\]|[^\s/?#@:[\]\\]+)(?::(?:[0-5]?\d{1,4}|6[0-5]\d{3}))?)(\/[^\s?#]*)?(?:[?#]|$)/i.exec(
+    url ? url.origin + url.pathname : text
+  ) ?? [];
+  return origin?.toLowerCase().replace(/^(http:.*):80$|^(https:.*):443$/, "$1$2").concat(path.replace(/\/+$/, ""));
+}
+function originOf(url) {
+  return url.split("/", 3).join("/");
+}
+function isSameUrl(one, other) {
+  const numeric = (url) => url.replace("//localhost:", "//127.0.0.1:");
+  return numeric(one) === numeric(other);
+}
+
 // ../sdk/typescript/src/client/nodes.ts
 var PAUSE_MIN_MS = 10;
 var PAUSE_GROWTH = 1.5;
@@ -1242,7 +1332,7 @@ var Nodes = class {
   /** Puts the nodes in a random order, so that clients spread evenly, at first and when their node dies. */
   constructor(urls, random, pageOrigin) {
     const ordered = shuffled([...new Set(urls.map(parse))], random);
-    const nodes = ordered.map((url) => ({ url, failures: 0, notBefore: 0, isBalancer: false }));
+    const nodes = ordered.map(newNode);
     const [preferred] = nodes;
     if (!preferred) {
       throw new TypeError("nodes: name the URL of at least one node");
@@ -1282,6 +1372,19 @@ var Nodes = class {
     const node = rotated.reduce((best, other) => Math.max(other.notBefore, now) < best.notBefore ? other : best);
     return { node, waitMs: Math.max(0, node.notBefore - now) };
   }
+  add(url) {
+    this.#nodes = [...this.#nodes, newNode(url)];
+  }
+  /** Returns false for the last node, which stays. */
+  remove(url) {
+    const others = this.#nodes.filter((node) => node.url !== url);
+    const next = others[Math.floor(Math.random() * others.length)];
+    if (next) {
+      this.#nodes = others;
+      this.#preferred = others.includes(this.#preferred) ? this.#preferred : next;
+    }
+    return next !== void 0;
+  }
   except(node) {
     return this.#nodes.filter((other) => other !== node);
   }
@@ -1305,7 +1408,7 @@ var Nodes = class {
     node.failures = 0;
     node.notBefore = 0;
     this.#respondedLast = node;
-    if (!wasChosenAsLeader) {
+    if (!wasChosenAsLeader && this.#nodes.includes(node)) {
       this.#preferred = node;
     }
   }
@@ -1329,7 +1432,7 @@ var Nodes = class {
    */
   #wantsLeader() {
     const { url, isBalancer } = this.#preferred;
-    const isPageOrigin = this.#pageOrigin !== void 0 && new URL(url).origin === this.#pageOrigin;
+    const isPageOrigin = this.#pageOrigin !== void 0 && originOf(url) === this.#pageOrigin;
     return Boolean(this.#namedLeaderId) && !isBalancer && !isPageOrigin;
   }
 };
@@ -1344,12 +1447,15 @@ function shuffled(items, random) {
   }
   return drawn;
 }
+function newNode(url) {
+  return { url, failures: 0, notBefore: 0, isBalancer: false };
+}
 function parse(text) {
-  const url = URL.canParse(text) ? new URL(text) : void 0;
-  if (url?.protocol !== "http:" && url?.protocol !== "https:") {
+  const url = normalUrl(text);
+  if (url === void 0) {
     throw new TypeError(`nodes: ${JSON.stringify(text)} is not the URL of a node, such as https://chat.example.org`);
   }
-  return url.origin + url.pathname.replace(/\/+$/, "");
+  return url;
 }
 
 // ../sdk/typescript/src/util/limit.ts
@@ -1396,6 +1502,7 @@ var StoredSession = class {
 };
 
 // ../sdk/typescript/src/client/session.ts
+init_abort();
 var EXTEND_AFTER = 0.8;
 var EXTEND_PAUSE_MIN_MS = 1e3;
 var RENEW_PAUSE_MAX_MS = 5e3;
@@ -1613,8 +1720,8 @@ var Sessions = class extends Store {
   async #awaitRenewal({ deadlineMs, signal }, until) {
     const deadline = performance.now() + deadlineMs;
     for (let state = this.#state; state.name === "renewing"; state = this.#state) {
-      signal?.throwIfAborted();
-      until.throwIfAborted();
+      throwIfAborted(signal);
+      throwIfAborted(until);
       const now = performance.now();
       if (now >= deadline) {
         const detail = `no session within ${deadlineMs / 1e3} s: ${state.error?.detail ?? "the renewal is running"}`;
@@ -1669,7 +1776,7 @@ var Sessions = class extends Store {
       const leftMs = await this.#requests.timeLeftMs(session, signal);
       await sleepInBackground(Math.max(leftMs * EXTEND_AFTER, EXTEND_PAUSE_MIN_MS), signal);
       const extended = await askForJwt(this.#options, signal).then((jwt) => this.#requests.extend(session, jwt, signal)).catch(() => void 0);
-      signal.throwIfAborted();
+      throwIfAborted(signal);
       if (extended) {
         this.#set({ name: "active", session: extended });
         return;
@@ -1728,7 +1835,7 @@ function userChanged() {
 }
 function abortAll(calls, reason) {
   for (const call of [...calls]) {
-    call.abort(reason);
+    abortWith(call, reason);
   }
 }
 
@@ -2023,13 +2130,14 @@ function isFinal({ status, retryable, cause }) {
 
 // ../sdk/typescript/src/chat/feed/socket.ts
 init_error();
+init_abort();
 var OPEN_MS_MAX = 1e4;
 async function openFeedSocket(quorate, request, signal) {
   await quorate.get("/v1/me", { signal });
   return followOverSocket(quorate, request, signal);
 }
 async function followOverSocket(quorate, request, signal) {
-  signal.throwIfAborted();
+  throwIfAborted(signal);
   const socket = openSocket(quorate.readNode, quorate.sessions.token ?? "");
   if (!socket) {
     return void 0;
@@ -2138,7 +2246,7 @@ var SseDecoder = class {
 init_error();
 var SLOTS = ["quorate.stream.1", "quorate.stream.2"];
 async function openFeedStream(quorate, request, signal) {
-  const release = await takeSlot();
+  const release = quorate.canStream ? await takeSlot() : void 0;
   try {
     const openSocket2 = () => openFeedSocket(quorate, request, signal);
     const socket = release ? void 0 : await openSocket2() ?? await openSocket2();
@@ -2180,12 +2288,13 @@ async function openEventStream(quorate, { position, presence, with: extras }, si
     }
     return open();
   });
-  const [text, frames] = [new TextDecoder(), new SseDecoder()];
+  const frames = new SseDecoder();
   return {
     isConfirmed: false,
     async read() {
-      const chunk = await stream.chunks.read().catch(() => void 0);
-      return chunk?.value && frames.push(text.decode(chunk.value, { stream: true })).map(({ event, id, data }) => ({ event, position: id, data: JSON.parse(data) }));
+      const text = await stream.readText();
+      const toEvent = ({ event, id, data }) => ({ event, position: id, data: JSON.parse(data) });
+      return text === void 0 ? void 0 : frames.push(text).map(toEvent);
     },
     close() {
       stream.close();
@@ -2198,6 +2307,7 @@ async function openEventStream(quorate, { position, presence, with: extras }, si
 }
 
 // ../sdk/typescript/src/chat/feed/feed.ts
+init_abort();
 var SILENT_MS_MAX = 2e4;
 var QUIET_MS = 11e3;
 var CHECK_INTERVAL_MS = 1e3;
@@ -2288,7 +2398,7 @@ var Feed = class {
     try {
       return await this.#readConnection(connection.signal);
     } catch (error) {
-      if (this.#replacement && error === connection.signal.reason) {
+      if (this.#replacement && error === abortReason(connection.signal)) {
         return false;
       }
       throw error;
@@ -2840,6 +2950,7 @@ init_coalesce();
 init_error();
 var PROFILES_MAX = 5e3;
 var LOOKUP_MAX = 100;
+var FORMER = "/";
 var People = class {
   #quorate;
   #changed;
@@ -2870,6 +2981,10 @@ var People = class {
       this.#queued.add(key);
     }
     return profile.user;
+  }
+  /** Like `get`, but also finds a user by a former name. */
+  getByAnyName(name) {
+    return this.get(name) ?? this.get(FORMER + name);
   }
   apply(event) {
     if ("all" in event) {
@@ -2911,28 +3026,47 @@ var People = class {
   #loadQueued = coalesce(async () => {
     const queued = [...this.#queued];
     this.#queued.clear();
-    for (let start = 0; start < queued.length; start += LOOKUP_MAX) {
-      const keys = queued.slice(start, start + LOOKUP_MAX);
-      const name = keys.filter((key) => typeof key === "string");
-      const id = keys.filter((key) => typeof key === "number");
-      try {
-        const { users } = await this.#quorate.get("/v1/users", { query: { name, id } });
-        for (const key of keys) {
-          const user = users.find((one) => one.id === key || one.user === key);
-          this.#profiles.set(key, { user, isStale: false });
-        }
-      } catch (error) {
-        for (const key of keys) {
-          this.#profiles.set(key, { user: this.#profiles.get(key)?.user, isStale: !isRefusal(error) });
-        }
-      }
-    }
+    const former = queued.filter((key) => typeof key === "string" && key.startsWith(FORMER));
+    const current = queued.filter((key) => typeof key === "number" || !key.startsWith(FORMER));
+    await this.#loadInBatches(current, (keys) => this.#findCurrent(keys));
+    const found = former.filter((key) => this.#profiles.get(key.slice(FORMER.length))?.user);
+    found.forEach((key) => this.#profiles.delete(key));
+    const missing = former.filter((key) => this.#profiles.has(key));
+    await this.#loadInBatches(missing, (keys) => this.#findFormer(keys.map((key) => key.slice(FORMER.length))));
     while (this.#profiles.size > PROFILES_MAX) {
       const [oldest] = this.#profiles.keys();
       this.#profiles.delete(oldest ?? "");
     }
     this.#changed();
   });
+  async #loadInBatches(all, find) {
+    for (let start = 0; start < all.length; start += LOOKUP_MAX) {
+      const keys = all.slice(start, start + LOOKUP_MAX);
+      try {
+        const users = await find(keys);
+        keys.forEach((key, index) => this.#profiles.set(key, { user: users[index], isStale: false }));
+      } catch (error) {
+        for (const key of keys) {
+          this.#profiles.set(key, { user: this.#profiles.get(key)?.user, isStale: !isRefusal(error) });
+        }
+      }
+    }
+  }
+  async #findCurrent(keys) {
+    const name = keys.filter((key) => typeof key === "string");
+    const id = keys.filter((key) => typeof key === "number");
+    const { users } = await this.#quorate.get("/v1/users", { query: { name, id } });
+    return keys.map((key) => users.find((one) => one.id === key || one.user === key));
+  }
+  /** An answer does not say which name found a user. So a list that finds somebody is halved until one name is left. */
+  async #findFormer(names) {
+    const { users } = await this.#quorate.get("/v1/users", { query: { name: names } });
+    if (names.length === 1 || users.length === 0) {
+      return names.map(() => users[0]);
+    }
+    const half = names.length >> 1;
+    return [...await this.#findFormer(names.slice(0, half)), ...await this.#findFormer(names.slice(half))];
+  }
 };
 
 // ../sdk/typescript/src/chat/rooms.ts
@@ -2987,20 +3121,21 @@ function keyOf(clientId) {
 }
 function applyEdit(message, edit) {
   const { rev, text, edited_at, mentions, files = message.files, attributes = message.attributes } = edit;
-  const { streaming = false, interrupted = false } = edit;
+  const { html, preview_rev, streaming = false, interrupted = false } = edit;
+  const { buttons = message.buttons } = edit;
   if (rev < message.rev || message.redacted_at !== void 0) {
     return message;
   }
-  const edited = { ...message, rev, text, edited_at, mentions, files, attributes, streaming, interrupted };
-  return keepLongerText(edited, message);
+  const edited = { ...message, rev, text, edited_at, mentions, files, attributes, buttons, streaming, interrupted };
+  return keepLongerText({ ...edited, html, preview_rev }, message);
 }
 function applyDelta(message, delta) {
   const { text: before = "" } = message;
-  const bytes = encoder.encode(before);
+  const bytes = toUtf8(before);
   if (!message.streaming || bytes.length < delta.offset) {
     return message;
   }
-  const text = decoder.decode(bytes.subarray(0, delta.offset)) + delta.text;
+  const text = fromUtf8(bytes.subarray(0, boundaryAt(bytes, delta.offset))) + delta.text;
   return text.length > before.length ? { ...message, text } : message;
 }
 function keepLongerText(stored, known) {
@@ -3012,6 +3147,9 @@ function applyRedaction(message, { rev, redacted_at, sender = message.sender }) 
   return {
     ...message,
     ...cleared,
+    html: void 0,
+    preview_rev: void 0,
+    buttons: void 0,
     streaming: false,
     sender,
     rev: Math.max(rev, message.rev),
@@ -3263,7 +3401,7 @@ var Timeline = class {
     const message = this.#messages[index];
     const changed = message && change(message);
     if (changed !== message && changed) {
-      this.#messages = this.#messages.with(index, changed);
+      this.#messages = this.#messages.map((message2, at) => at === index ? changed : message2);
     }
   }
 };
@@ -3456,6 +3594,53 @@ var Members = class {
 // ../sdk/typescript/src/chat/outbox.ts
 init_error();
 
+// ../sdk/typescript/src/util/fetch.ts
+function hasStreamingFetch() {
+  return "body" in Response.prototype && !("polyfill" in fetch) && typeof TextDecoder === "function";
+}
+function uncached() {
+  return hasStreamingFetch() ? { cache: "no-store" } : {};
+}
+
+// ../sdk/typescript/src/client/xhr/request.ts
+function openRequest(url, attempt) {
+  const request = new XMLHttpRequest();
+  request.open(attempt.method, url);
+  request.withCredentials = false;
+  for (const [name, value] of Object.entries(attempt.headers)) {
+    request.setRequestHeader(name, value);
+  }
+  attempt.signal.addEventListener("abort", () => {
+    request.abort();
+  });
+  return request;
+}
+async function sendRequest(request, content) {
+  const isComplete = await new Promise((ended) => {
+    request.onloadend = () => {
+      ended(false);
+    };
+    request.onload = () => {
+      ended(true);
+    };
+    request.send(content);
+  });
+  if (!isComplete) {
+    throw connectionLost();
+  }
+  return responseOf(request, request.responseType === "blob" ? request.response : request.responseText);
+}
+function responseOf(request, body) {
+  const headers = new Headers();
+  for (const [, name = "", value = ""] of request.getAllResponseHeaders().matchAll(/^([^:\s]+): (.*)$/gm)) {
+    headers.append(name, value);
+  }
+  return new Response(body, { status: request.status, statusText: request.statusText, headers });
+}
+function connectionLost() {
+  return new TypeError("the connection was lost");
+}
+
 // ../sdk/typescript/src/client/transfer.ts
 var CHUNK_BYTES = 64 * 1024;
 function uploadTransfer(content, progress) {
@@ -3470,6 +3655,15 @@ function uploadTransfer(content, progress) {
 }
 function downloadTransfer(progress) {
   return async (url, attempt, moved) => {
+    if (!hasStreamingFetch() && "XMLHttpRequest" in globalThis) {
+      const request = openRequest(url, attempt);
+      request.responseType = "blob";
+      request.onprogress = ({ loaded, total: total2 }) => {
+        moved();
+        progress(loaded, Math.max(total2, 0));
+      };
+      return sendRequest(request, null);
+    }
     const response = await fetch(url, attempt);
     if (!response.ok || !response.body) {
       return response;
@@ -3487,30 +3681,12 @@ function downloadTransfer(progress) {
     return new Response(response.body.pipeThrough(counted), response);
   };
 }
-async function sendInBrowser(url, attempt, content, sent) {
-  const request = new XMLHttpRequest();
-  request.open(attempt.method, url);
-  for (const [name, value] of Object.entries(attempt.headers)) {
-    request.setRequestHeader(name, value);
-  }
+function sendInBrowser(url, attempt, content, sent) {
+  const request = openRequest(url, attempt);
   request.upload.onprogress = ({ loaded }) => {
     sent(loaded);
   };
-  attempt.signal.addEventListener("abort", () => {
-    request.abort();
-  });
-  await new Promise((ended) => {
-    request.onloadend = ended;
-    request.send(content);
-  });
-  if (request.status === 0) {
-    throw new TypeError("the connection was lost");
-  }
-  const headers = new Headers();
-  for (const [, name = "", value = ""] of request.getAllResponseHeaders().matchAll(/^([^:\s]+): (.*)$/gm)) {
-    headers.append(name, value);
-  }
-  return new Response(request.responseText, { status: request.status, statusText: request.statusText, headers });
+  return sendRequest(request, content);
 }
 function sendAsStream(url, attempt, content, sent) {
   let bytes = 0;
@@ -3559,7 +3735,7 @@ var Files = class {
    */
   async upload(content, options = {}) {
     const { name = content.name, signal } = options;
-    await content.slice(0, 1).arrayBuffer();
+    await content.slice(0, 1).arrayBuffer?.();
     const response = await this.#quorate.transfer(
       "post",
       "/v1/files",
@@ -3567,7 +3743,7 @@ var Files = class {
       uploadTransfer(content, progressOf(options)),
       SILENCE_MS + Math.round(content.size / REPLICATED_BYTES_PER_MS)
     );
-    return JSON.parse(await response.text());
+    return JSON.parse(await new Response(response).text());
   }
   /** Downloads the whole file into memory. To stream it, `fetch` its link. */
   async download(id, options = {}) {
@@ -3895,8 +4071,8 @@ function contentOf(message) {
   return { ...bodyOf(message), text, files, fileIds: fileIds2, sent_at };
 }
 function bodyOf(message) {
-  const { text, client_id, kind, reply_to, attributes, thread, mentions } = message;
-  return { text, client_id, kind, reply_to, attributes, thread, mentions, files: message.fileIds };
+  const { text, client_id, kind, reply_to, attributes, thread, mentions, buttons } = message;
+  return { text, client_id, kind, reply_to, attributes, thread, mentions, buttons, files: message.fileIds };
 }
 
 // ../sdk/typescript/src/chat/pins.ts
@@ -4049,9 +4225,13 @@ var Receipts = class {
 };
 
 // ../sdk/typescript/src/chat/room-requests.ts
+init_error();
+init_random();
 var RoomRequests = class extends Store {
   name;
   #quorate;
+  /** The last press, if it may have been stored without an answer. */
+  #unsettledPress;
   /** @internal */
   constructor(quorate, name) {
     super();
@@ -4085,6 +4265,28 @@ var RoomRequests = class extends Store {
     const body = { type, data: data ?? void 0, to };
     await this.#quorate.post("/v1/rooms/{room}/signals", { path: { room: this.name }, body });
   }
+  /**
+   * Presses a button of a message, or chooses an `option` of a list. If the last call failed with the outcome "unknown",
+   * the same call repeats that press, so that it is stored once. With the `rev` that the user has seen, it fails with
+   * `precondition_failed` if the message has changed since.
+   */
+  async press(seq, button, option, { rev } = {}) {
+    const what = JSON.stringify([seq, button, option]);
+    const fresh = { "idempotency-key": randomId(), ...rev !== void 0 && { "if-match": `"${rev}"` } };
+    const headers = this.#unsettledPress?.what === what ? this.#unsettledPress.headers : fresh;
+    const input = { path: { room: this.name, seq }, body: { button, option }, headers };
+    try {
+      await this.#quorate.post("/v1/rooms/{room}/messages/{seq}/presses", input);
+      this.#unsettledPress = void 0;
+    } catch (error) {
+      if (error instanceof QuorateError && error.outcome === "unknown") {
+        this.#unsettledPress = { what, headers };
+      } else if (error instanceof QuorateError && !error.retryable) {
+        this.#unsettledPress = void 0;
+      }
+      throw error;
+    }
+  }
   /** Adds a reaction. `key` is an emoji or a short word. */
   async react(seq, key) {
     await this.#quorate.put("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path: { room: this.name, seq, key } });
@@ -4103,7 +4305,7 @@ var RoomRequests = class extends Store {
       ({ users }) => users
     );
   }
-  /** Ask only if the message's attribute `link_preview` is a number, and again when that number changes. */
+  /** Ask only if the message has a `preview_rev`, and again when that changes. */
   async linkPreviews(seq) {
     const path = { room: this.name, seq };
     return (await this.#quorate.get("/v1/rooms/{room}/messages/{seq}/previews", { path })).previews;
@@ -4269,21 +4471,21 @@ var TextBuffer = class {
     const joined = this.#highSurrogate + token;
     const text = joined.replace(/[\ud800-\udbff]$/, "");
     this.#highSurrogate = joined.slice(text.length);
-    const { read: read2, written } = encoder.encodeInto(text, this.#bytes.subarray(this.length));
+    const bytes = toUtf8(text);
+    const written = boundaryAt(bytes, TEXT_BYTES_MAX - this.length);
+    this.#bytes.set(bytes.subarray(0, written), this.length);
     this.length += written;
-    this.isFull = read2 < text.length || this.length === TEXT_BYTES_MAX;
+    this.isFull = written < bytes.length || this.length === TEXT_BYTES_MAX;
   }
   /** Returns the text from the last character boundary at or before this byte, and the offset of that boundary. */
   from(byte) {
-    let offset = Math.min(byte, this.length);
-    while (((this.#bytes[offset] ?? 0) & 192) === 128) {
-      offset -= 1;
-    }
-    return { offset, text: decoder.decode(this.#bytes.subarray(offset, this.length)) };
+    const offset = boundaryAt(this.#bytes, Math.min(byte, this.length));
+    return { offset, text: fromUtf8(this.#bytes.subarray(offset, this.length)) };
   }
 };
 
 // ../sdk/typescript/src/client/writer.ts
+init_abort();
 var APPEND_INTERVAL_MS = 100;
 var IDLE_INTERVAL_MS = 2e3;
 var READING_MS_MAX = 10;
@@ -4291,7 +4493,7 @@ var FATAL_STATUSES = [401, 403, 404];
 async function streamMessage(quorate, room, tokens, { signal, onStart, files, text: beginning = "", ...fields }) {
   const iterator = typeof tokens === "object" && Symbol.asyncIterator in tokens ? tokens[Symbol.asyncIterator]() : tokens[Symbol.iterator]();
   try {
-    signal?.throwIfAborted();
+    throwIfAborted(signal);
     const text = new TextBuffer();
     text.add(beginning);
     const body = { ...fields, text: text.from(0).text, files: files && fileIds(files), streaming: true };
@@ -5826,6 +6028,10 @@ var Attention = class {
       this.#checkThread(room, thread);
     }
   }
+  /** The seqs of the flagged messages outside threads that are unread, oldest first. */
+  flaggedMessages(room) {
+    return (this.#flags.get(room) ?? []).flatMap(({ seq, thread }) => thread === void 0 && seq > room.summary.read ? seq : []).sort((one, other) => one - other);
+  }
   /** The flagged replies that are unread in their threads, oldest first. */
   flaggedReplies(room) {
     return (this.#flags.get(room) ?? []).flatMap(({ seq, thread }) => thread === void 0 ? [] : [{ seq, thread }]).sort((one, other) => one.seq - other.seq);
@@ -6003,6 +6209,7 @@ function isSection(item) {
 }
 
 // ../sdk/typescript/src/chat/view.ts
+init_abort();
 var NOBODY = { user: "", id: -1, role: "user" };
 var View = class {
   api;
@@ -6035,7 +6242,7 @@ var View = class {
     const { changes: changes2, roomsMax, saved } = this.#context;
     const me = await this.api.get("/v1/me", { signal });
     const { position, rooms, invitations } = await readOverview(this.api, roomsMax, { signal });
-    signal.throwIfAborted();
+    throwIfAborted(signal);
     this.me = me;
     this.api.owner.id = me.id;
     saved.hideOtherUsers(me.id);
@@ -6095,6 +6302,7 @@ var View = class {
 };
 
 // ../sdk/typescript/src/chat/connection.ts
+init_abort();
 var PAUSE_MAX_MS3 = 1e4;
 var RESEND_INTERVAL_MS = 15e3;
 var Connection = class {
@@ -6240,7 +6448,7 @@ var Connection = class {
       try {
         if (!this.#feed) {
           const position = await view.load(signal);
-          signal.throwIfAborted();
+          throwIfAborted(signal);
           this.listeners.reset();
           this.#feed = new Feed(this.#quorate, position, this.presences.watched, { apply, connected });
           this.#rejectStart = void 0;
@@ -6371,6 +6579,13 @@ var AccessApi = class {
         return ended;
       }
     }
+  }
+  /** Returns the assistants that the user has connected to `/mcp`, and the URL to give to another one. */
+  assistants(options = {}) {
+    return this.#quorate.get("/v1/me/assistants", options);
+  }
+  async disconnectAssistant(assistant, options = {}) {
+    await this.#quorate.delete("/v1/me/assistants/{assistant}", { ...options, path: { assistant } });
   }
   /** Returns all that leads into the room. For its owners and for admins. */
   async ofRoom(room, options = {}) {
@@ -6554,7 +6769,11 @@ var Admin = class {
 // ../sdk/typescript/src/client/export.ts
 init_error();
 init_path();
+init_abort();
 async function exportUser(quorate, user, { signal = new AbortController().signal }) {
+  if (!quorate.canStream) {
+    throw new TypeError("an export is a stream, and this runtime's fetch has no streams");
+  }
   const path = pathOf("/v1/users/{user}/export", { user });
   const { owner } = quorate.sessions;
   const stream = await quorate.openStream(path, signal, { canResume: false });
@@ -6575,13 +6794,13 @@ async function exportUser(quorate, user, { signal = new AbortController().signal
       check();
     },
     async pull(zip) {
-      const { value } = await stream.chunks.read().catch((error) => {
+      const chunk = await stream.chunks?.read().catch((error) => {
         close();
-        signal.throwIfAborted();
+        throwIfAborted(signal);
         throw new QuorateError({ detail: `the export is incomplete: ${String(error)}` });
       });
-      if (value) {
-        zip.enqueue(value);
+      if (chunk?.value) {
+        zip.enqueue(chunk.value);
       } else {
         close();
         zip.close();
@@ -6955,12 +7174,13 @@ init_error();
 
 // ../sdk/typescript/src/client/leader.ts
 init_time();
+init_abort();
 var SILENCE_MS2 = 400;
 var PAUSE_MIN_MS2 = 50;
 var PAUSE_MAX_MS4 = 1e3;
 var IDENTIFY_MS_MAX = 2e3;
 async function identify(node) {
-  node.id = (await probe(node, AbortSignal.timeout(IDENTIFY_MS_MAX))).get("x-quorate-node") ?? void 0;
+  node.id = (await withTimeLimit(IDENTIFY_MS_MAX, (signal) => probe(node, signal))).get("x-quorate-node") ?? void 0;
 }
 async function watchLeader(leaderId, others, isLongPoll, signal, onReplaced) {
   const ask = async (node) => {
@@ -6980,7 +7200,7 @@ async function watchLeader(leaderId, others, isLongPoll, signal, onReplaced) {
   }
 }
 async function probe({ url }, signal) {
-  const response = await fetch(`${url}/livez`, { cache: "no-store", credentials: "omit", signal });
+  const response = await fetch(`${url}/livez`, { ...uncached(), credentials: "omit", signal });
   await response.text();
   return response.headers;
 }
@@ -7007,6 +7227,9 @@ var StallWatch = class _StallWatch {
     const page = globalThis;
     const isNeeded = page.location && page.WebSocket && others.length === 0;
     return isNeeded && url?.startsWith("https:") ? new _StallWatch(url) : void 0;
+  }
+  isFor(urls) {
+    return urls.every((url) => url === this.#url);
   }
   /** The wall-clock time of the first unanswered probe, or `undefined` if there is no stall. */
   get since() {
@@ -7100,30 +7323,86 @@ var StallWatch = class _StallWatch {
 
 // ../sdk/typescript/src/client/transport.ts
 init_time();
+
+// ../sdk/typescript/src/client/xhr/events.ts
+var LENGTH_MAX = 2 ** 20;
+var HEADERS_RECEIVED = 2;
+function openEvents(url, attempt) {
+  const request = openRequest(url, attempt);
+  let text = "";
+  let offset = 0;
+  let hasEnded = false;
+  let wake = () => void 0;
+  const read2 = async () => {
+    while (offset === text.length && !hasEnded) {
+      await new Promise((resolve) => wake = resolve);
+    }
+    const added = text.slice(offset);
+    offset = text.length;
+    return added || void 0;
+  };
+  return new Promise((resolve, reject) => {
+    request.onreadystatechange = () => {
+      if (request.readyState === HEADERS_RECEIVED && request.status === 200) {
+        resolve({ response: responseOf(request, ""), read: read2 });
+      }
+    };
+    request.onprogress = () => {
+      text = hasEnded ? text : request.responseText;
+      if (request.status === 200 && /\n\r?\n/.test(text.slice(LENGTH_MAX))) {
+        hasEnded = true;
+        request.abort();
+      }
+      wake();
+    };
+    request.onload = () => {
+      text = request.responseText;
+      resolve({ response: responseOf(request, text), read: read2 });
+    };
+    request.onloadend = () => {
+      hasEnded = true;
+      wake();
+      reject(connectionLost());
+    };
+    request.send(null);
+  });
+}
+
+// ../sdk/typescript/src/client/transport.ts
+init_abort();
 var GRACE_MS = 500;
 var REQUEST_TIMEOUT_MAX_MS = 6e4;
 var CHECKED_BEFORE_THE_KEY = [400, 401, 405, 413, 415];
 var NODE_SPECIFIC_CODES = ["no_leader", "not_ready", "shutting_down"];
 var TRANSFERS_MAX = 5;
 var Transport = class {
-  stalls;
+  /** Whether responses can be read while they arrive. */
+  canStream = hasStreamingFetch();
+  #stalls;
+  #following;
   #nodes;
   #random;
   /** The function that closes each open stream that can resume at another node, and the stream's node. */
   #streams = /* @__PURE__ */ new Map();
   /** The sockets that carry a copy of a send. */
   #copies = /* @__PURE__ */ new Set();
-  constructor(nodes, random) {
+  constructor(nodes, random, following) {
     this.#nodes = nodes;
     this.#random = random;
-    this.stalls = StallWatch.forNodes(nodes.urls);
+    this.#following = following;
+    this.#stalls = StallWatch.forNodes(nodes.urls);
+  }
+  /** A client that has learnt other nodes turns to those instead. */
+  get stalls() {
+    return this.#stalls?.isFor(this.#nodes.urls) ? this.#stalls : void 0;
   }
   /** Sends the request, and returns the response's headers and its whole body as text. */
   async call(request, timeouts, signal) {
-    return this.#perform(request, timeouts, signal, async (response) => ({
-      headers: response.headers,
-      text: await response.text()
-    }));
+    return this.#perform(request, timeouts, signal, async (response) => {
+      const text = await response.text();
+      this.canStream &&= text === "" || Boolean(response.body);
+      return { headers: response.headers, text };
+    });
   }
   /** Like `call`, but returns the body as a `Blob`. */
   async blob(request, timeouts, signal) {
@@ -7134,8 +7413,17 @@ var Transport = class {
    * when its node is a leader that was replaced. Any other stream stays, because the node may still complete it.
    */
   async open(request, timeouts, signal, canResume) {
-    return this.#perform(request, timeouts, signal, (response, abort, node) => {
-      if (!response.body) {
+    let readEvents;
+    const byRequest = async (url, attempt) => {
+      const { response, read: read2 } = await openEvents(url, attempt);
+      readEvents = read2;
+      return response;
+    };
+    const send = this.canStream || typeof XMLHttpRequest !== "function" ? void 0 : byRequest;
+    return this.#perform({ ...request, send }, timeouts, signal, (response, abort, node) => {
+      const chunks = readEvents ? void 0 : response.body?.getReader();
+      const readText = chunks ? textOf2(chunks) : readEvents;
+      if (!readText) {
         throw new TypeError("this runtime cannot read the body of an answer as a stream");
       }
       signal.addEventListener("abort", abort, { once: true });
@@ -7150,7 +7438,7 @@ var Transport = class {
       const lost = () => {
         this.#nodes.failed(node, performance.now(), 0, this.#random());
       };
-      return { chunks: response.body.getReader(), close, lost };
+      return { chunks, readText, close, lost };
     });
   }
   /** Treats a connection that the caller opens to the preferred node like a stream that can resume. */
@@ -7180,8 +7468,8 @@ var Transport = class {
     let pauseMs = 0;
     let last = { detail: "" };
     for (; ; ) {
-      signal?.throwIfAborted();
-      const obstacle = request.until?.reason ?? request.check?.();
+      throwIfAborted(signal);
+      const obstacle = abortReason(request.until) ?? request.check?.();
       if (obstacle) {
         throw withOutcome(obstacle, uncertain ? "unknown" : "not_applied");
       }
@@ -7277,13 +7565,21 @@ var Transport = class {
         method: request.method,
         headers: { ...request.headers, "request-timeout-ms": String(nodeMs) },
         body: request.body ?? null,
-        cache: "no-store",
+        ...uncached(),
         credentials: this.stalls?.credentials ?? "omit",
         signal: abort.signal
       };
-      const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : this.#orOverSocket(fetch(url, attempt), node, request, pollMs > 0, answered.signal, copied));
+      const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : this.#orOverSocket(
+        (request.send ?? fetch)(url, attempt),
+        node,
+        request,
+        pollMs > 0,
+        answered.signal,
+        copied
+      ));
       answered.abort();
       this.#nodes.recordRoles(node, response.headers);
+      this.#following?.recordTag(response.headers.get("x-quorate-node-list"));
       const isPage = !request.transfer && response.headers.get("content-type")?.startsWith("text/html") === true;
       if (response.ok && !isPage) {
         return { result: await read2(response, stop, node) };
@@ -7296,7 +7592,7 @@ var Transport = class {
       const retryAfterMs = NODE_SPECIFIC_CODES.includes(problem.code) ? 0 : retryAfter(response.headers);
       return { retry: { problem, retryAfterMs, uncertain: isWrite && problem.outcome !== "not_applied" } };
     } catch (error) {
-      signal?.throwIfAborted();
+      throwIfAborted(signal);
       const timedOut = abort.signal.aborted;
       const problem = { detail: timedOut ? silence : describe(error) + corsHint(node) };
       return { retry: { problem, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error), timedOut } };
@@ -7341,6 +7637,13 @@ var Transport = class {
     });
   }
 };
+function textOf2(chunks) {
+  let decoder;
+  return async () => {
+    const chunk = await chunks.read().catch(() => void 0);
+    return chunk?.value && (decoder ??= new TextDecoder()).decode(chunk.value, { stream: true });
+  };
+}
 function mayAbandon(request) {
   return !request.isOnce && !request.transfer;
 }
@@ -7386,7 +7689,7 @@ function wasNeverConnected(error) {
 function corsHint(node) {
   const page = globalThis;
   const origin = page.location?.origin;
-  const isOtherOrigin = origin !== void 0 && origin !== new URL(node.url).origin;
+  const isOtherOrigin = origin !== void 0 && origin !== originOf(node.url);
   return isOtherOrigin ? ` (the node is down, or runs without --cors-origin ${origin})` : "";
 }
 function describe(error) {
@@ -7394,11 +7697,177 @@ function describe(error) {
   return cause instanceof Error ? `${cause.name} ${cause.message}`.trim() : String(cause);
 }
 
+// ../sdk/typescript/src/client/cluster/following.ts
+init_abort();
+var PAUSE_MS = 1e3;
+var QUIET_MS2 = 1e4;
+var RETRY_PAUSE_MAX_MS = 6e4;
+var ANSWER_MS_MAX2 = 3e3;
+var NODES_MAX = 128;
+var Following = class _Following {
+  /** The newest list from a node that was ready. */
+  list;
+  onChange;
+  #nodes;
+  #given;
+  #accepts;
+  /** The URLs that were given or are in use, and that a list has had. Any other may be a proxy, and always stays. */
+  #members = /* @__PURE__ */ new Set();
+  #timer;
+  #dueAt = Infinity;
+  #isAsking = false;
+  #isResting = false;
+  /** Whether a response has had another tag since the last round began. */
+  #isOutdated = false;
+  /** When a response last had the tag of `list`. */
+  #confirmedAt = -Infinity;
+  #pauseMs = PAUSE_MS;
+  #retryAt = Infinity;
+  #retryPauseMs = PAUSE_MS;
+  constructor(nodes, accepts) {
+    this.#nodes = nodes;
+    this.#given = nodes.urls;
+    this.#accepts = accepts;
+  }
+  /** Records the tag in a response. Nodes of earlier releases send none, and are never asked for their list. */
+  recordTag(tag) {
+    if (!tag) {
+      return;
+    }
+    const wasResting = this.#isResting;
+    this.#isResting = false;
+    if (tag !== this.list?.tag || wasResting) {
+      this.#isOutdated = true;
+      this.#schedule(performance.now() + this.#pauseMs);
+    } else {
+      this.#confirmedAt = performance.now();
+    }
+  }
+  /** Asks nothing more until the client makes another call. */
+  rest() {
+    this.#isResting = true;
+    this.#dueAt = Infinity;
+    clearTimeout(this.#timer);
+  }
+  /** Returns `undefined` if no node answers there. */
+  listAt(url) {
+    return withTimeLimit(ANSWER_MS_MAX2, async (signal) => {
+      const response = await fetch(`${url}/v1/nodes`, { ...uncached(), credentials: "omit", signal });
+      const list = await response.json();
+      return list.nodes?.every(({ url: url2 }) => typeof url2 === "string") ? list : void 0;
+    }).catch(() => void 0);
+  }
+  /** The timer keeps neither the process nor a dropped client alive. */
+  #schedule(at) {
+    if (at < this.#dueAt && !this.#isAsking && !this.#isResting) {
+      clearTimeout(this.#timer);
+      this.#dueAt = at;
+      this.#timer = _Following.#startTimer(weakly(this), at - performance.now());
+      this.#timer.unref?.();
+    }
+  }
+  static #startTimer(following, ms) {
+    return setTimeout(() => {
+      const alive = following.deref();
+      void (alive && alive.#run());
+    }, ms);
+  }
+  async #run() {
+    const dueAt = this.#dueAt;
+    this.#dueAt = Infinity;
+    const quietAt = this.#confirmedAt + QUIET_MS2;
+    if (!this.#isOutdated && quietAt > dueAt && this.#retryAt > dueAt) {
+      this.#schedule(Math.min(quietAt, this.#retryAt));
+      return;
+    }
+    this.#isAsking = true;
+    try {
+      await this.#ask(dueAt);
+    } finally {
+      this.#isAsking = false;
+    }
+    const now = performance.now();
+    if (this.#isOutdated) {
+      this.#schedule(now + this.#pauseMs);
+    } else if (!this.list || this.#members.size > 0) {
+      this.#schedule(Math.max(now + this.#pauseMs, Math.min(now + QUIET_MS2, this.#retryAt)));
+    }
+  }
+  async #ask(dueAt) {
+    this.#isOutdated = false;
+    const newest = await this.#currentList();
+    const isChanged = newest !== void 0 && newest.tag !== this.list?.tag;
+    const list = this.list = newest ?? this.list;
+    this.#pauseMs = newest ? PAUSE_MS : Math.min(2 * this.#pauseMs, QUIET_MS2 / 2);
+    const listed = list?.nodes.slice(0, NODES_MAX).flatMap(({ url }) => normalUrl(url) ?? []) ?? [];
+    const isListed = (url) => listed.some((other) => isSameUrl(url, other));
+    this.#nodes.urls.filter(isListed).forEach((url) => this.#members.add(url));
+    if (this.#members.size === 0) {
+      return;
+    }
+    if (isChanged || !newest || this.#retryAt <= dueAt) {
+      const pauseMs = isChanged ? PAUSE_MS : Math.min(2 * this.#retryPauseMs, RETRY_PAUSE_MAX_MS);
+      const missing = listed.filter((url) => this.#mayUse(url) && !this.#isInUse(url));
+      const hasAll = await this.#addReachable(missing);
+      [this.#retryPauseMs, this.#retryAt] = [pauseMs, hasAll ? Infinity : performance.now() + pauseMs];
+    }
+    if (!newest) {
+      await this.#addReachable(this.#given.filter((url) => !this.#isInUse(url)));
+    } else if (listed.length > 0) {
+      for (const url of this.#nodes.urls.filter((url2) => this.#members.has(url2) && !isListed(url2))) {
+        if (this.#nodes.remove(url) && !this.#given.includes(url)) {
+          this.#members.delete(url);
+        }
+      }
+    }
+    if (isChanged) {
+      this.onChange?.();
+    }
+  }
+  async #currentList() {
+    for (const url of /* @__PURE__ */ new Set([this.#nodes.preferred, ...this.#nodes.urls])) {
+      const list = this.#isResting ? void 0 : await this.listAt(url);
+      if (list?.current && this.#isOurs(list)) {
+        return list;
+      }
+    }
+    return void 0;
+  }
+  /** Adds each node that answers as a member of the cluster. Returns whether all did. */
+  async #addReachable(urls) {
+    const add = async (url) => {
+      const list = this.#isResting ? void 0 : await this.listAt(url);
+      const isMember = list !== void 0 && this.#isOurs(list);
+      if (isMember) {
+        this.#nodes.add(url);
+        this.#members.add(url);
+      }
+      return isMember;
+    };
+    return (await Promise.all(urls.map(add))).every(Boolean);
+  }
+  /** Once the cluster is known, no other cluster's list counts. */
+  #isOurs({ cluster_id }) {
+    return cluster_id === (this.list?.cluster_id ?? cluster_id);
+  }
+  #isInUse(url) {
+    return this.#nodes.urls.some((other) => isSameUrl(url, other));
+  }
+  /** A client that was given only https never sends its token unencrypted. */
+  #mayUse(url) {
+    return (url.startsWith("https:") || this.#given.some((given) => given.startsWith("http:"))) && this.#accepts(url);
+  }
+};
+function weakly(value) {
+  return typeof WeakRef === "function" ? new WeakRef(value) : { deref: () => value };
+}
+
 // ../sdk/typescript/src/client/quorate.ts
 var TEST_MAIL_MS = 14e4;
 var WITHOUT_KEY = [
   "/v1/files/{file}/link",
   "/v1/me/confirmation",
+  "/v1/me/hand-over",
   "/v1/me/password",
   "/v1/presence",
   "/v1/push/apps/{app}/test",
@@ -7442,6 +7911,7 @@ var AT_READ_NODE = [
   "POST /v1/invite-links/recipients",
   "POST /v1/mail/test",
   "POST /v1/me/confirmation/begin",
+  "POST /v1/me/hand-over",
   "POST /v1/me/passkeys/begin",
   "POST /v1/me/totp/begin",
   "PUT /v1/presence",
@@ -7461,6 +7931,8 @@ var Quorate = class extends Store {
   security = new Security(this);
   /** @internal */
   sessions;
+  /** @internal */
+  following;
   #timeouts;
   #ifUnencrypted;
   #nodes;
@@ -7475,7 +7947,10 @@ var Quorate = class extends Store {
     this.#ifUnencrypted = options.ifUnencrypted ?? false;
     this.#timeouts = { deadlineMs: options.deadlineMs ?? 3e4, attemptMs: options.attemptMs ?? 5e3 };
     this.#nodes = new Nodes(nodes, random(), page.location?.origin);
-    this.#transport = new Transport(this.#nodes, random);
+    const { followCluster = true } = options;
+    const accepts = followCluster === true ? () => true : followCluster;
+    this.following = accepts ? new Following(this.#nodes, accepts) : void 0;
+    this.#transport = new Transport(this.#nodes, random, this.following);
     const requests = new SessionRequests((...request) => this.#json(...request));
     this.sessions = new Sessions(options, requests, () => {
       this.notify();
@@ -7580,6 +8055,10 @@ var Quorate = class extends Store {
   /** @internal Registers a connection to `readNode`, which is closed if that node leads and is replaced. */
   trackStream(close) {
     return this.#transport.track(close);
+  }
+  /** @internal */
+  get canStream() {
+    return this.#transport.canStream;
   }
   /** @internal */
   get stalls() {
@@ -7736,6 +8215,10 @@ var Chat = class extends Store {
   person(idOrName) {
     return this.#view.people.get(idOrName);
   }
+  /** Like `person()`, for a name in a mention or another stored text. It also finds a user who has been renamed since. */
+  personByAnyName(name) {
+    return this.#view.people.getByAnyName(name);
+  }
   /** The profiles that `person()` has loaded. It is the same array until one changes. */
   get knownPeople() {
     return this.#view.people.all;
@@ -7766,6 +8249,7 @@ var Chat = class extends Store {
   /** Closes the connection and ends all timers, but stays signed in. Call `resume()` to reconnect. */
   close() {
     this.#connection.close();
+    this.quorate.following?.rest();
   }
   /** Returns a room that the user is a member of, and loads it if it is not in memory. */
   open(name) {
@@ -8202,6 +8686,7 @@ var Heartbeat = class {
 };
 
 // ../sdk/typescript/src/bus/guard.ts
+init_abort();
 var MARGIN = 0.1;
 function ifLock(name, token) {
   return { "if-lock": `${encodeURIComponent(name)};token=${token}` };
@@ -8291,7 +8776,7 @@ var Guard = class {
   #end(reason) {
     clearTimeout(this.#timer);
     void this.#heartbeat.stop();
-    this.#ended.abort(reason);
+    abortWith(this.#ended, reason);
   }
 };
 
@@ -8304,9 +8789,9 @@ async function* streamStates(quorate, path, event, signal = new AbortController(
       return;
     }
     try {
-      const [text, frames] = [new TextDecoder(), new SseDecoder()];
-      for (let chunk = await read(stream); chunk; chunk = await read(stream)) {
-        const newest = frames.push(text.decode(chunk, { stream: true })).findLast((frame) => frame.event === event);
+      const frames = new SseDecoder();
+      for (let text = await read(stream); text !== void 0; text = await read(stream)) {
+        const newest = frames.push(text).findLast((frame) => frame.event === event);
         if (newest) {
           failures = 0;
           yield JSON.parse(newest.data);
@@ -8329,19 +8814,20 @@ async function read(stream) {
   const timer = setTimeout(() => {
     stream.close();
   }, SILENT_MS_MAX2);
-  const chunk = await stream.chunks.read().catch(() => void 0);
+  const text = await stream.readText();
   clearTimeout(timer);
-  return chunk?.value;
+  return text;
 }
 
 // ../sdk/typescript/src/bus/elections.ts
+init_abort();
 var CANDIDATE = "/v1/elections/{election}/candidates/{id}";
 async function campaign(quorate, election, options) {
   const { id = randomId(), ttlMs = TTL_MS, data, signal } = options;
   const path = { election, id };
   const putCandidate = (call) => quorate.put(CANDIDATE, { ...call, path, body: { ttl_ms: ttlMs, data } });
   const withdraw = (call) => quorate.delete(CANDIDATE, { ...call, path });
-  signal?.throwIfAborted();
+  throwIfAborted(signal);
   let pause = new AbortController();
   const wake = () => {
     pause.abort();
@@ -8367,7 +8853,7 @@ async function campaign(quorate, election, options) {
         sentAt = performance.now();
         return putCandidate(heartbeatOptions(ttlMs));
       }, signal);
-      signal?.throwIfAborted();
+      throwIfAborted(signal);
       watched ??= watch().catch(() => void 0);
       if (state?.leader?.id === id) {
         const { token } = state.leader;
@@ -8386,7 +8872,7 @@ async function campaign(quorate, election, options) {
         return guard;
       }
       await sleepUnlessAborted(sentAt + ttlMs / 3 - performance.now(), pause.signal);
-      signal?.throwIfAborted();
+      throwIfAborted(signal);
     }
   } catch (error) {
     watching.abort();
@@ -8407,6 +8893,7 @@ init_error();
 init_random();
 
 // ../sdk/typescript/src/bus/deadline.ts
+init_abort();
 var HEADER_MS_MAX = 6e4;
 var TIMER_MS_MAX = 2147483647;
 var Deadline = class _Deadline {
@@ -8449,7 +8936,11 @@ var Deadline = class _Deadline {
     this.#scheduleAbort();
   }
   #scheduleAbort() {
-    const abort = () => this.#expiry?.abort(new DOMException("the deadline has passed", "TimeoutError"));
+    const abort = () => {
+      if (this.#expiry) {
+        abortWith(this.#expiry, namedError("TimeoutError", "the deadline has passed"));
+      }
+    };
     clearTimeout(this.#timer);
     if (this.leftMs === 0) {
       abort();
@@ -8532,6 +9023,7 @@ var Lease = class {
 };
 
 // ../sdk/typescript/src/bus/consumer.ts
+init_utf8();
 var DELIVERIES_MAX = 1e3;
 var REASON_BYTES_MAX = 256;
 var DELAY_MS_MAX = 36e5;
@@ -8745,9 +9237,8 @@ var Consumer = class {
 };
 function reasonOf(error) {
   const line = (error instanceof Error ? error.message : String(error)).replace(/\p{Cc}+/gu, " ").trim();
-  const bytes = new Uint8Array(REASON_BYTES_MAX);
-  const { written } = new TextEncoder().encodeInto(line, bytes);
-  return new TextDecoder().decode(bytes.subarray(0, written)) || void 0;
+  const bytes = toUtf8(line);
+  return fromUtf8(bytes.subarray(0, boundaryAt(bytes, REASON_BYTES_MAX))) || void 0;
 }
 
 // ../sdk/typescript/src/bus/group.ts
@@ -8764,7 +9255,11 @@ var Group = class {
    * then reset the whole group to that position in the change feed.
    */
   set(settings = {}, options = {}) {
-    return this.#quorate.put("/v1/consumers/{group}", { ...options, path: this.#path, body: settings });
+    return this.#quorate.put("/v1/consumers/{group}", {
+      ...options,
+      path: this.#path,
+      body: settings
+    });
   }
   get(options = {}) {
     return this.#quorate.get("/v1/consumers/{group}", { ...options, path: this.#path });
@@ -9120,6 +9615,12 @@ var Bus = class {
   }
 };
 
+// ../sdk/typescript/src/bus/presses.ts
+function pressOf(change) {
+  const event = "event" in change ? change.event : change.type;
+  return event === "press" && !change.gone ? change.data : void 0;
+}
+
 // ../sdk/typescript/src/call/calls.ts
 init_error();
 
@@ -9337,6 +9838,7 @@ export {
   mentionsUser,
   newestFirst,
   operation,
+  pressOf,
   takeTicket,
   topicOf,
   userStatusOf,

@@ -1,0 +1,2 @@
+/* Built from api/web/src. The licences of the libraries in it are in licences.txt. */
+async function c(r,s,o,a=1){let[t,e]=await i(r,s,o);for(let n=1;t.length<a&&e&&n<10;n++){let[m,u]=await i(r,s,{...o,cursor:e});[t,e]=[[...t,...m],u]}return[t,e]}async function i({quorate:r},s,o){if(s){let{threads:e,next_cursor:n}=await r.mentions.threads(o);return[e,n]}let{mentions:a,next_cursor:t}=await r.mentions.list(o);return[a.map(({message:e,unread:n})=>({message:e,unread:0,mentions:Number(n)})),t]}export{c as a};
