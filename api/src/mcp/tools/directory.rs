@@ -15,8 +15,9 @@ const MEMBER_PAGES_MAX: usize = 10;
 /// As on the routes that search names.
 const QUERY_CHARS_MAX: usize = 256;
 
-/// Lists the user's rooms (channels) and direct chats that you may read, by name. The other tools take the `room` of
-/// each. To find the direct chat with somebody, give no `query`, and look at `with`.
+/// Lists the rooms (channels) and direct chats that the user has joined, by name. With `public`, it lists the rooms
+/// that anybody may join instead. The other tools take the `room` of each. To find the direct chat with somebody,
+/// give no `query`, and look at `with`.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ListRooms {
