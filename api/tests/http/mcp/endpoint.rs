@@ -86,6 +86,14 @@ async fn a_grant_to_read_one_room_shows_and_changes_nothing_else() {
     ] {
         assert_eq!(team.call(&token, tool, arguments).await["error"], error, "{tool}");
     }
+    team.open
+        .post("/v1/users", json!({"user": "outsider"}))
+        .await
+        .expect(201);
+    for from in ["outsider", "nobody"] {
+        let found = team.call(&token, "search_messages", json!({"from": from})).await;
+        assert_eq!(found["messages"], json!([]), "{from}: {found}");
+    }
     let authorization = format!("Bearer {token}");
     let headers = [("authorization", authorization.as_str())];
     let reply = team.node.send_empty("GET", "/v1/rooms/tea/messages", &headers).await;

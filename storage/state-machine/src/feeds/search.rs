@@ -102,6 +102,11 @@ impl TypedQuery for GetScope {
         let sender = match self.sender.as_deref() {
             None => None,
             Some(names::ROOT) => Some(UserId::ROOT),
+            // An assistant with chosen rooms must not learn who exists outside them. So an unknown name gets an id that
+            // nobody has, and finds nothing.
+            Some(name) if who.assistant.as_ref().is_some_and(|it| it.rooms.is_some()) => {
+                Some(read.visible_user(who, name)?.map_or(UserId(u64::MAX), |user| user.id))
+            }
             Some(name) => Some(read.require_user(who, name)?.id),
         };
         let rooms = match &self.room {
