@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::path::Path;
 use std::sync::OnceLock;
 
-use boon::{Compiler, Draft, Schemas};
+use boon::{Compiler, Draft, Schemas, UrlLoader};
 use http::HeaderMap;
 use http_body_util::BodyExt;
 use quorate_api::{ApiConfig, router};
@@ -17,8 +17,8 @@ use tower::ServiceExt;
 use crate::harness::request;
 use crate::memory::MemoryReplica;
 
-/// The base URL for resolving references in the document.
-const URL: &str = "http://quorate/openapi.json";
+/// This, followed by a JSON pointer, is the URL of a schema in the document.
+const URL: &str = "http://quorate";
 
 /// The schemas that list the events of a stream.
 const EVENTS: [&str; 4] = ["RoomEvents", "FeedEvents", "LockEvents", "ElectionEvents"];
@@ -32,7 +32,7 @@ pub(crate) async fn document() -> &'static Value {
 
 /// Describes how the value differs from the schema at this JSON pointer. Each schema is compiled at its first use,
 /// because compiling all of them takes longer than most tests.
-pub(crate) fn mismatch(document: &Value, pointer: &str, value: &Value) -> Option<String> {
+pub(crate) fn mismatch(document: &'static Value, pointer: &str, value: &Value) -> Option<String> {
     thread_local! {
         static COMPILED: RefCell<Option<(Compiler, Schemas)>> = const { RefCell::new(None) };
     }
@@ -41,24 +41,39 @@ pub(crate) fn mismatch(document: &Value, pointer: &str, value: &Value) -> Option
             let mut compiler = Compiler::new();
             compiler.set_default_draft(Draft::V2020_12);
             compiler.enable_format_assertions();
-            let mut document = document.clone();
-            close_as_in_requests(&mut document["components"]["schemas"]);
-            compiler.add_resource(URL, document).unwrap();
+            compiler.use_loader(Box::new(SchemaLoader(document)));
             (compiler, Schemas::new())
         });
-        let index = compiler.compile(&format!("{URL}#{pointer}"), schemas).unwrap();
+        let index = compiler.compile(&format!("{URL}{pointer}"), schemas).unwrap();
         schemas.validate(value, index).err().map(|error| format!("{error:#}"))
     })
 }
 
-/// Refuses unknown fields wherever a request does. Only the answers of later versions may have them.
-fn close_as_in_requests(value: &mut Value) {
+/// Loads one schema at a time, because copying the whole document takes longer than most tests.
+struct SchemaLoader(&'static Value);
+
+impl UrlLoader for SchemaLoader {
+    fn load(&self, url: &str) -> Result<Value, Box<dyn std::error::Error>> {
+        let pointer = url.strip_prefix(URL).ok_or("the URL is outside the document")?;
+        let pointer = pointer.replace("%7B", "{").replace("%7D", "}");
+        let mut schema = self.0.pointer(&pointer).ok_or("there is no such schema")?.clone();
+        prepare(&mut schema);
+        Ok(schema)
+    }
+}
+
+/// Turns references into URLs for [`SchemaLoader`]. Also refuses unknown fields wherever a request does, because only
+/// the answers of later versions may have them.
+fn prepare(value: &mut Value) {
+    if let Some(pointer) = value["$ref"].as_str().and_then(|it| it.strip_prefix('#')) {
+        value["$ref"] = format!("{URL}{pointer}").into();
+    }
     if value["x-quorate-closed-in-requests"] == true {
         value["additionalProperties"] = false.into();
     }
     match value {
-        Value::Object(fields) => fields.values_mut().for_each(close_as_in_requests),
-        Value::Array(items) => items.iter_mut().for_each(close_as_in_requests),
+        Value::Object(fields) => fields.values_mut().for_each(prepare),
+        Value::Array(items) => items.iter_mut().for_each(prepare),
         _ => {}
     }
 }
@@ -251,7 +266,7 @@ pub(crate) async fn is_valid_client_frame(frame: &Value) -> bool {
     mismatch(document().await, &frames("client"), frame).is_none()
 }
 
-fn validate(document: &Value, pointer: &str, value: &Value, what: &str) {
+fn validate(document: &'static Value, pointer: &str, value: &Value, what: &str) {
     if let Some(error) = mismatch(document, pointer, value) {
         panic!("{what}: {error}\n{value}");
     }

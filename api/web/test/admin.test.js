@@ -69,7 +69,7 @@ test("the setup link makes an admin once, despite a lost answer and a taken name
   await submit("again", "This link no longer works");
 });
 
-test("an admin finds, suspends, promotes and erases people by keyboard, but not their own account", async (t) => {
+test("an admin finds, suspends, promotes and erases people by keyboard, but not their own account", LONG, async (t) => {
   const { root } = fixture.cluster;
   const mallory = await fixture.newUser(t, "mallory");
   await root.post("/v1/rooms", { body: { room: "lobby", kind: "public" } });

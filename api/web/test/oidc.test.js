@@ -185,7 +185,7 @@ test("the groups of the login make a guest, and take an admin's role away", LONG
   assert.notEqual((await cluster.root.get("/v1/users/{user}", { path: { user: "ada" } })).role, "admin");
 });
 
-test("an invitation offers the login first, which gives its rooms and a confirmed address", async (t) => {
+test("an invitation offers the login first, which gives its rooms and a confirmed address", LONG, async (t) => {
   await cluster.root.post("/v1/rooms", { body: { room: "team", kind: "group" } });
   const { token } = await cluster.root.post("/v1/invite-links", { body: { rooms: ["team"] } });
   const page = await newPage(t, `#invite=${token}`);

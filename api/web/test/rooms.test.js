@@ -39,7 +39,7 @@ const reachItem = (page, name) => reach(page.getByRole("menuitem", { name }), "A
 const hasFocus = (locator) =>
   eventually(() => locator.evaluate((one) => one === document.activeElement), `${locator} has the focus`);
 
-test("a report goes from a member to a moderator to a ban, by keyboard, at 360 pixels, in Chinese", async (t) => {
+test("a report goes from a member to a moderator to a ban, by keyboard, at 360 pixels, in Chinese", LONG, async (t) => {
   const [owner, moderator, member, spammer] = await Promise.all(
     ["群主", "小林", "小王", "广告"].map((user) => fixture.newUser(t, user)),
   );

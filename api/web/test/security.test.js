@@ -209,7 +209,7 @@ test("a security key without a PIN is a second factor, and never signs in alone"
   await page.getByRole("link", { name: named(proxy.url) }).waitFor();
 });
 
-test("on a phone, a user adds an authenticator app, ends a session and changes the password", async (t) => {
+test("on a phone, a user adds an authenticator app, ends a session and changes the password", LONG, async (t) => {
   const page = await openSettings(t, "dee", PHONE);
   const other = new Chat({ nodes: cluster.urls });
   t.after(() => other.close());

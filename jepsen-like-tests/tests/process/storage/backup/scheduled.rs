@@ -178,39 +178,6 @@ async fn a_time_is_restored_with_its_files_although_the_working_node_has_died() 
     assert!(refused.stderr.contains("They have the times from"), "{refused:?}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_base_is_made_on_request_and_read_with_the_key_of_the_machine() {
-    let site = Site::start(Cluster::options().nodes(1)).await;
-    let (cluster, config) = (&site.cluster, site.cluster.folder().join("quorate.toml"));
-    std::fs::write(&config, format!("backup_key_file = {:?}", site.key)).unwrap();
-    let on_machine = async |args: &[&str]| {
-        let mut command = cluster.cli(&[&["backup"], args].concat());
-        command.env("QUORATE_CONFIG", &config);
-        let output = cli::run(command, RUN_TIMEOUT).await.unwrap();
-        assert_eq!(output.code, Some(0), "{output:?}");
-        output
-    };
-    let refused = quorate(cluster, &["backup", "now"], 1).await;
-    assert!(refused.stderr.contains("does not back itself up"), "{refused:?}");
-    site.schedule(&["--no-wait"]).await;
-    site.wait_for(1, "there is a base", |it| it["base_at"].is_string())
-        .await;
-    let position = site.say(1, "before the request").await;
-    let revision: u64 = position.rsplit('.').next().unwrap().parse().unwrap();
-    on_machine(&["now"]).await;
-    let listed = on_machine(&["list", &site.place, "--output", "json"]).await;
-    let listed: Value = serde_json::from_str(&listed.stdout).unwrap();
-    let base = &listed["scheduled"][0]["bases"][1];
-    assert!(base["revision"].as_u64() > Some(revision), "{listed}");
-    assert!(base["proven_at"].is_string(), "{listed}");
-    on_machine(&["verify", &site.place]).await;
-
-    let single = cluster.folder().join("single");
-    let made = on_machine(&["create", path_str(&single)]).await;
-    assert!(made.stderr.contains("not encrypted") && made.stderr.contains(&site.key));
-    on_machine(&["verify", path_str(&single)]).await;
-}
-
 /// Repeats a command until it prints these words.
 pub(super) async fn wait_said(cluster: &Cluster, args: &[&str], words: &str) {
     let look = async || {
@@ -222,6 +189,39 @@ pub(super) async fn wait_said(cluster: &Cluster, args: &[&str], words: &str) {
 
 mod long {
     use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_base_is_made_on_request_and_read_with_the_key_of_the_machine() {
+        let site = Site::start(Cluster::options().nodes(1)).await;
+        let (cluster, config) = (&site.cluster, site.cluster.folder().join("quorate.toml"));
+        std::fs::write(&config, format!("backup_key_file = {:?}", site.key)).unwrap();
+        let on_machine = async |args: &[&str]| {
+            let mut command = cluster.cli(&[&["backup"], args].concat());
+            command.env("QUORATE_CONFIG", &config);
+            let output = cli::run(command, RUN_TIMEOUT).await.unwrap();
+            assert_eq!(output.code, Some(0), "{output:?}");
+            output
+        };
+        let refused = quorate(cluster, &["backup", "now"], 1).await;
+        assert!(refused.stderr.contains("does not back itself up"), "{refused:?}");
+        site.schedule(&["--no-wait"]).await;
+        site.wait_for(1, "there is a base", |it| it["base_at"].is_string())
+            .await;
+        let position = site.say(1, "before the request").await;
+        let revision: u64 = position.rsplit('.').next().unwrap().parse().unwrap();
+        on_machine(&["now"]).await;
+        let listed = on_machine(&["list", &site.place, "--output", "json"]).await;
+        let listed: Value = serde_json::from_str(&listed.stdout).unwrap();
+        let base = &listed["scheduled"][0]["bases"][1];
+        assert!(base["revision"].as_u64() > Some(revision), "{listed}");
+        assert!(base["proven_at"].is_string(), "{listed}");
+        on_machine(&["verify", &site.place]).await;
+
+        let single = cluster.folder().join("single");
+        let made = on_machine(&["create", path_str(&single)]).await;
+        assert!(made.stderr.contains("not encrypted") && made.stderr.contains(&site.key));
+        on_machine(&["verify", path_str(&single)]).await;
+    }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn a_file_that_came_and_went_in_an_outage_is_restored() {
