@@ -1,7 +1,7 @@
 //! Tests users, rooms, messages, search and notifications.
 
-pub(crate) mod buttons;
 mod attributes;
+pub(crate) mod buttons;
 mod edits;
 pub(crate) mod emoji;
 mod encrypted_rooms;

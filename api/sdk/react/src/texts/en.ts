@@ -136,7 +136,6 @@ const released = {
   chat: "Chat",
   noRooms: "You are in no room yet.",
   bot: "Bot",
-  viaAssistant: "via assistant",
   writing: "Still being written",
   stop: "Stop",
   interrupted: "This message was interrupted.",
@@ -198,6 +197,7 @@ const released = {
 
 /** New texts go here. They are optional for apps, so that a complete translation of an earlier release still compiles. */
 const added = {
+  viaAssistant: "via assistant",
   ...people.en,
   ...attention.en,
   ...rooms.en,
