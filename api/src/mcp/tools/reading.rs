@@ -11,7 +11,9 @@ use crate::http::cursor;
 use crate::mcp::failure::Failure;
 use crate::mcp::time::Clock;
 use crate::mcp::v1::{Target, V1};
-use crate::mcp::view::{Message, Next, Person, Room, Stored, StoredPage, StoredRoom, TEXTS_BYTES_MAX, file_names};
+use crate::mcp::view::{
+    Message, Next, Person, Room, Stored, StoredPage, StoredRoom, TEXTS_BYTES_MAX, file_names, is_false,
+};
 use crate::routes::THREAD_REPLIES;
 
 /// Reads a room or a direct chat, the oldest message first. Replies in threads are included, and have `thread`. With
@@ -239,6 +241,12 @@ pub(super) struct WholeMessage {
     /// The beginning of each message that this one forwards.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     forwarded: Vec<Forwarded>,
+    /// A message that this one forwarded has been deleted.
+    #[serde(skip_serializing_if = "is_false")]
+    original_is_gone: bool,
+    /// The labels of the message's buttons, written by the sender. Only a person can press them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    buttons: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     next: Vec<Next>,
 }
@@ -281,6 +289,7 @@ impl Tool for ReadMessage {
             true => v1.find(Target::new(wire::GET_FORWARDED, [&self.room, &seq])).await?,
             false => None,
         };
+        let original_is_gone = originals.as_ref().is_some_and(|it| it.gone);
         let originals = originals.map(|it| it.messages).unwrap_or_default();
         let forwarded = originals.iter().map(|original| Forwarded {
             from: original.sender.clone(),
@@ -291,12 +300,15 @@ impl Tool for ReadMessage {
         });
         let forwarded = forwarded.collect();
         let files = file_names(&stored.files);
+        let buttons = Vec::from_iter(stored.buttons.iter().map(|button| button.label.clone()));
         let mut message = v1.messages(vec![stored], &clock).await?.remove(0);
         (message.files, message.incomplete) = (files, next.is_some());
         Ok(WholeMessage {
             message,
             reactions: reactions(v1, &self.room, &seq).await?,
             forwarded,
+            original_is_gone,
+            buttons,
             next: Vec::from_iter(next),
         })
     }

@@ -85,6 +85,35 @@ async fn long_texts_are_cut_and_can_be_read_in_parts() {
 }
 
 #[tokio::test]
+async fn an_unfinished_text_buttons_and_a_deleted_original_are_named() {
+    let team = Team::new().await;
+    let key = team.key("ann").await;
+    team.bob_sends("tea", json!({"text": "It costs 1", "streaming": true}))
+        .await;
+    let buttons = json!([{"id": "yes", "label": "Approve"}]);
+    team.bob_sends("tea", json!({"text": "Deploy?", "buttons": buttons}))
+        .await;
+    let page = team.call(&key, "read_room", json!({"room": "tea"})).await;
+    assert_eq!(column(&page["messages"], "unfinished"), "true null");
+    assert_eq!(column(&page["messages"], "incomplete"), "null true");
+    let read = async |seq: u64| {
+        team.call(&key, "read_message", json!({"room": "tea", "seq": seq}))
+            .await
+    };
+    assert_eq!(read(2).await["buttons"], json!(["Approve"]));
+
+    team.bob_sends("den", json!({"text": "first"})).await;
+    let forward = json!({"original": {"room": "den", "seq": 1}});
+    crate::harness::ask(&team.open, "bob", "POST", "/v1/rooms/tea/forwards", forward)
+        .await
+        .expect(201);
+    assert_eq!(column(&read(3).await["forwarded"], "text"), "first");
+    let redacted = team.open.send_empty("DELETE", "/v1/rooms/den/messages/1", &[]).await;
+    redacted.expect(204);
+    assert_eq!(read(3).await["original_is_gone"], true);
+}
+
+#[tokio::test]
 async fn a_repeated_send_is_stored_once_and_names_the_assistant() {
     let team = Team::new().await;
     let token = team.assistant(true, None).await;
