@@ -3,7 +3,7 @@ import { Announcer, Overlays, isComposing, useStore } from "@quorate/react/inter
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { AccessView } from "./access/loader.js";
-import { Administration, usePostponedFactorRule } from "./admin/loader.js";
+import { Administration, PostponedFactorRule } from "./admin/loader.js";
 import { handleUnreadKey } from "./attention/keys.js";
 import { useSigns } from "./attention/signs.js";
 import { chat, titleOf } from "./chat.js";
@@ -78,7 +78,10 @@ export function App(): VNode {
       {"link" in route && (isSignedIn || (!isResuming && route.page !== "confirm-email")) ? (
         <Setup {...route} notice={problem === t.signedOut ? "" : problem} />
       ) : isSignedIn ? (
-        <Main route={route} />
+        <>
+          <PostponedFactorRule />
+          <Main route={route} />
+        </>
       ) : isResuming || isRefused ? (
         <Waiting problem={problem === t.signedOut ? "" : problem} />
       ) : chat.suspension ? (
@@ -95,7 +98,6 @@ function Main({ route }: { route: Route }): VNode {
   const room = route.page === "room" ? chat.room(route.room) : undefined;
   const team = useTeamName();
   const name = room ? `${titleOf(room)} · ${team}` : team;
-  usePostponedFactorRule();
   useSigns(name);
 
   useEffect(() => {

@@ -26,7 +26,7 @@ const actions = {
     await page.fill("[name=user]", "ada");
     await page.fill("[name=password]", "a pot of green tea");
     await page.keyboard.press("Enter");
-    await page.getByRole("dialog", { name: "Add a second factor" }).getByRole("button", { name: "Later" }).click();
+    await page.getByRole("region", { name: "Add a second factor" }).getByRole("button", { name: "Later" }).click();
     await page.locator(".app").waitFor();
   },
   /** Signs in with the company's login of outside-services.js, in a browser without cookies. */

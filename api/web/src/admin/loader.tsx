@@ -1,15 +1,19 @@
 // The only file of this folder that is part of the first view.
 
-import { useLoaded } from "@quorate/react/internal";
+import { lazy, useLoaded, useStore } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
-import { applyPostponedFactorRule, hasFactor } from "../account/factor-rule.js";
+import { applyPostponedFactorRule, hasFactor, isFactorOffered } from "../account/factor-rule.js";
 import { chat, open, runAction, showNotice } from "../chat.js";
 import { lazyView } from "../parts.js";
 import { type AdminSection, hrefOf } from "../routing/route.js";
 import { t } from "../texts.js";
 
 const AdminView = lazyView(async () => (await import("./view.js")).AdminView);
+const FactorBar = lazy(
+  async () => (await import("../setup/view.js")).FactorBar,
+  () => null,
+);
 
 /** Returns whether the user is an admin whose session has a user's rights until it gets a second factor. */
 export function useLacksFactor(): boolean {
@@ -19,8 +23,10 @@ export function useLacksFactor(): boolean {
   return isLimited && value === true;
 }
 
-/** Catches up with a factor that the first admin has added outside the page. */
-export function usePostponedFactorRule(): void {
+/** Offers the first admin a factor, and catches up with one that they have added outside the page. */
+export function PostponedFactorRule(): VNode | null {
+  useStore(chat);
+  useStore(isFactorOffered);
   const admin = chat.me?.role === "admin" ? chat.me.id : undefined;
   const catchUp = async () => {
     if (admin !== undefined && (await applyPostponedFactorRule(chat.quorate))) {
@@ -29,8 +35,14 @@ export function usePostponedFactorRule(): void {
       await chat.reloadRole();
     }
   };
-  // After a failure, the advice still names the rule, and the next visit tries again.
-  useEffect(() => void catchUp().catch(() => undefined), [admin]);
+  useEffect(() => {
+    // After a failure, the advice still names the rule, and the next visit tries again.
+    catchUp().catch(() => undefined);
+    return () => {
+      isFactorOffered.value = false;
+    };
+  }, [admin]);
+  return admin !== undefined && isFactorOffered.value ? <FactorBar /> : null;
 }
 
 async function askForFactor(): Promise<void> {

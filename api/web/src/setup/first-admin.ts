@@ -27,7 +27,7 @@ export class FirstAdmin {
   readonly fields: Fields = { user: "", displayName: "", email: "", password: "" };
   readonly isBusy = new Observable(false);
   audience: Audience = "company";
-  /** Whether the admin should add a second factor next. It is known once the chat has opened. */
+  /** Whether the admin has only a user's rights until they add a second factor. It is known once the chat has opened. */
   needsFactor = false;
   tokenState: TokenState;
   error: unknown;
@@ -88,13 +88,13 @@ export class FirstAdmin {
       if (!required) {
         await applyAudience(client, this.audience);
       }
-      this.needsFactor = required || this.audience !== "friends";
+      this.needsFactor = required;
     } finally {
       // If this fails, the session expires by itself, and nobody has its token.
       client.signOut().catch(() => undefined);
     }
     await chat.signIn({ user: userNameOf(user), password, device });
-    if (this.needsFactor) {
+    if (this.needsFactor || this.audience !== "friends") {
       // This spares the admin typing the password again. If it fails, the next step asks for the password.
       await chat.quorate.security.confirm({ password }).catch(() => undefined);
     }

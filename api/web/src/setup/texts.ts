@@ -33,6 +33,7 @@ const en = {
     "You can change each value in the administration, under Policy.",
   ],
   addFactor: "Add a second factor",
+  onlyPassword: "Only a password protects your admin account.",
   whyFactor:
     "It protects your rights if somebody learns your password. Once you add one here or later in your settings, all admins need one.",
   factorElsewhere:
@@ -99,6 +100,7 @@ const zh: typeof en = {
     "每项设置都可以在“管理”的“策略”中更改。",
   ],
   addFactor: "添加两步验证",
+  onlyPassword: "你的系统管理员账号目前仅由密码保护。",
   whyFactor: "即使密码泄露，它也能保护你的权限。在此处或稍后在设置中添加之后，所有系统管理员都须两步验证。",
   factorElsewhere: "如果通过其他方式添加，此规则会在你下次打开本页面时生效。在此之前，“管理”中“策略”的建议会列出它。",
   factorGivesRights: "这里的系统管理员须两步验证。添加之前，你只有普通用户的权限。",

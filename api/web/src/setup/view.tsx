@@ -3,15 +3,14 @@
 import { useStore } from "@quorate/react/internal";
 import type { TargetedInputEvent, VNode } from "preact";
 import { useState } from "preact/hooks";
-import { Security } from "../account/security.js";
 import { mistakeInName, userNameOf } from "../account/user-name.js";
-import { chat, open } from "../chat.js";
+import { chat } from "../chat.js";
 import { replace } from "../routing/route.js";
 import { t } from "../texts.js";
 import { AudienceChoice, isAudienceSettled } from "./audience.js";
 import { Card, SignedIn } from "./card.js";
 import { type Fields, FirstAdmin } from "./first-admin.js";
-import { FirstFactor } from "./first-factor.js";
+import { openFirstFactor } from "./first-factor.js";
 import { PASSWORD_CHARS_MIN, mistakeInPassword, reasonOf } from "./problems.js";
 import { setupTexts } from "./texts.js";
 
@@ -19,6 +18,7 @@ export { JoinView } from "../invites/join.js";
 export { ConfirmView, ForgotView, UnsubscribeView } from "../mail/cards.js";
 export { AccountView } from "../oauth/account.js";
 export { ConsentView } from "../oauth/consent.js";
+export { FactorBar } from "./first-factor.js";
 export { PasswordView } from "./password.js";
 
 /** It is kept outside the components, because a change of the language replaces them. */
@@ -57,7 +57,7 @@ function Form({ admin }: { admin: FirstAdmin }): VNode {
     if (found === "" && !admin.isBusy.value && (await admin.submit())) {
       current = undefined;
       if (admin.needsFactor) {
-        open(<Security title={texts.addFactor} View={FirstFactor} />);
+        openFirstFactor();
       }
     }
   };

@@ -8,6 +8,7 @@ import { Chat } from "../client.js";
 import { PHONE, checkAppearance, signIn, useFixture } from "../fixture.js";
 
 const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
+const bar = (page) => page.getByRole("region", { name: "Add a second factor" });
 
 describe("the values for a company", LONG, () => {
   const fixture = useFixture();
@@ -43,9 +44,11 @@ describe("the values for a company", LONG, () => {
     return codes.split("\n");
   }
 
-  async function addFactorInSettings(page) {
+  async function addFactorInSettings(page, checkBefore) {
     await page.getByRole("button", { name: /^Settings/ }).click();
     await click(page, "Sign-in and security");
+    await page.getByRole("button", { name: "Set up: Authenticator app" }).waitFor();
+    await checkBefore?.();
     await addAuthenticator(page, { asksPassword: true });
   }
 
@@ -63,11 +66,16 @@ describe("the values for a company", LONG, () => {
     await page.getByText("Show the safe values").click();
     await checkAppearance(page, "first-admin");
     await click(page, "Create admin");
+    await bar(page).waitFor();
+    assert.equal(await page.getByRole("dialog").count(), 0);
+    await checkAppearance(page, "factor-bar");
+    await click(page, "Add a second factor");
     await page.getByText("later in your settings, all admins need one").waitFor();
     assert.deepEqual(await laxNames(), ["admin_second_factor"]);
     await checkAppearance(page, "first-factor");
     await addFactor(page);
     assert.deepEqual(await laxNames(), []);
+    await bar(page).waitFor({ state: "detached" });
 
     await admin.updatePolicy({ password_chars_min: 4, users: { locks: true }, self_erasure: "off" });
     await page.goto(`${fixture.proxy.url}/#/admin/health`);
@@ -100,7 +108,10 @@ describe("the values for a company", LONG, () => {
     await root.admin.updatePolicy({ admin_second_factor: false });
     const first = await openLink(t, "cy");
     await click(first, "Create admin");
+    await bar(first).waitFor();
+    await first.reload();
     await click(first, "Later");
+    await bar(first).waitFor({ state: "detached" });
 
     const other = await fixture.newUser(t, "dot");
     await root.patch("/v1/users/{user}", { path: { user: "dot" }, body: { role: "admin" } });
@@ -109,7 +120,11 @@ describe("the values for a company", LONG, () => {
 
     const elsewhere = await fixture.visit(t, "");
     await signIn(elsewhere, "cy");
-    await addFactorInSettings(elsewhere);
+    await addFactorInSettings(elsewhere, () =>
+      bar(elsewhere)
+        .count()
+        .then((count) => assert.equal(count, 0)),
+    );
     assert.equal((await root.admin.policy()).admin_second_factor, true);
   });
 
@@ -118,7 +133,9 @@ describe("the values for a company", LONG, () => {
     await root.admin.updatePolicy({ admin_second_factor: false });
     const page = await openLink(t, "dee");
     await click(page, "Create admin");
-    await click(page, "Later");
+    await click(page, "Add a second factor");
+    await click(page.getByRole("dialog"), "Later");
+    await bar(page).waitFor({ state: "detached" });
 
     const program = new Chat({ nodes: fixture.cluster.urls });
     t.after(() => program.close());
