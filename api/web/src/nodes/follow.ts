@@ -6,7 +6,7 @@ import { storage } from "@quorate/react/internal";
 import { chat, isSameOrigin, mayReach } from "../chat.js";
 import { nodesChange } from "../offline/version.js";
 import { isBusy, isTyping } from "./busy.js";
-import { moveTo } from "./hand-over.js";
+import { moveTo, reportFailedArrival } from "./hand-over.js";
 
 /** The pause before each attempt. In this time a replacement that has begun to vote usually ends. */
 const PAUSE_MS = 2000;
@@ -28,6 +28,7 @@ interface Step {
 }
 
 export function followNodes(following: Following): void {
+  reportFailedArrival();
   let isRunning = false;
   following.onChange = () => {
     if (!isRunning) {

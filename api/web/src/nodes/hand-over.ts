@@ -2,11 +2,14 @@
 // travel through that node, because a URL stays in the browser's history.
 
 import type { components } from "@quorate/client";
-import { chat } from "../chat.js";
+import { storage } from "@quorate/react/internal";
+import { chat, showNotice } from "../chat.js";
 import { localStore } from "../storage.js";
+import { nodeTexts } from "./texts.js";
 
 const PARAMETER = "hand-over";
 const SESSION_KEY = "quorate.session";
+const FAILED_KEY = "quorate.hand-over-failed";
 const DRAFT_PREFIX = "quorate.draft.";
 /** A browser permits notifications for each origin separately. The team's name and logo are loaded again. */
 const STAYS = /^quorate\.(push|notify|team\.)/;
@@ -64,6 +67,7 @@ export async function moveTo(node: string): Promise<boolean> {
 /** Stores what the former page has left, and starts the page again with it. */
 export async function arrive(): Promise<void> {
   const ticket = new URLSearchParams(location.search).get(PARAMETER) ?? "";
+  let hasArrived = false;
   try {
     const response = await request(`v1/hand-overs/${encodeURIComponent(ticket)}`);
     const { content, user, origin } = (await response.json()) as components["schemas"]["TakenHandOver"];
@@ -72,9 +76,22 @@ export async function arrive(): Promise<void> {
     const isFromOtherNode = origin && origin !== location.origin && document.referrer === `${origin}/`;
     if (content && isFromOtherNode && (!present || present.user === user)) {
       Object.entries(JSON.parse(content) as Record<string, string>).forEach(store);
+      hasArrived = true;
     }
   } finally {
+    // A page that moves always names its origin.
+    if (!hasArrived && document.referrer !== "") {
+      storage("sessionStorage")?.setItem(FAILED_KEY, "true");
+    }
     location.replace(location.pathname + location.hash);
+  }
+}
+
+export function reportFailedArrival(): void {
+  const tab = storage("sessionStorage");
+  if (tab?.getItem(FAILED_KEY)) {
+    tab.removeItem(FAILED_KEY);
+    showNotice(nodeTexts().leftBehind);
   }
 }
 

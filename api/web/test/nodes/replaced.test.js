@@ -26,8 +26,9 @@ test("an open page and running bots outlast all first nodes", LONG, async (t) =>
   await page.getByLabel("User name").fill("ada");
   await page.getByLabel("Password", { exact: true }).fill("a long enough password");
   await page.keyboard.press("Enter");
-  await page.getByRole("dialog", { name: "Add a second factor" }).waitFor();
-  await page.keyboard.press("Escape");
+  // The offer stays unanswered. It must outlast each reload and move, and hold up none.
+  const offer = page.getByRole("region", { name: "Add a second factor" });
+  await offer.waitFor();
 
   await run("user", "create", "bot");
   await run("room", "create", "general", "--member=ada", "--member=bot");
@@ -72,6 +73,7 @@ test("an open page and running bots outlast all first nodes", LONG, async (t) =>
     await run("send", "general", `ping ${id}`);
     await allAnswer(`ping ${id}`);
     assert.equal(await composer.inputValue(), DRAFT);
+    await offer.waitFor();
   }
   await goesOnWith(1);
 
@@ -109,4 +111,8 @@ test("an open page and running bots outlast all first nodes", LONG, async (t) =>
   const stranger = await openPage(browser, "about:blank", { ignoreHTTPSErrors: true });
   const linked = await openTab(stranger.context(), `${urlOf(7)}/?hand-over=${ticket}`, []);
   await linked.getByLabel("User name").waitFor();
+
+  // A move whose data does not arrive says so.
+  await linked.goto(`${urlOf(7)}/?hand-over=${ticket}`, { referer: `${urlOf(5)}/` });
+  await linked.getByText("your drafts and unsent messages have not").waitFor();
 });
