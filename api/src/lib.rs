@@ -30,6 +30,8 @@ mod streams;
 pub use crate::http::problem::code_name;
 pub use crate::released::*;
 #[doc(hidden)]
+pub use crate::render::buttons::of_message as render_buttons;
+#[doc(hidden)]
 pub use crate::routes::cluster::status::render_cluster;
 pub use crate::routes::router;
 #[doc(hidden)]

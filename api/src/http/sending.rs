@@ -2,9 +2,10 @@
 //! (`routes::chat::messages`) and WebSockets (`socket`) use this module.
 
 use quorate_client::wire;
+use quorate_service::auth::assistants::shown_name;
 use quorate_state_machine::chat::files;
 use quorate_state_machine::chat::messages::buttons::{self, Button, Choice, SendButtons, Style};
-use quorate_state_machine::chat::messages::import::ImportMessages;
+use quorate_state_machine::chat::messages::import::{Extras, ImportMessages};
 use quorate_state_machine::chat::streaming::StartStreaming;
 use quorate_state_machine::engine::apply::{Sent, SentBatch};
 use quorate_state_machine::engine::codec::Since;
@@ -32,8 +33,10 @@ impl MessagesToSend {
                 "the fields `sender` and `sent_at` are allowed only in a batch",
             ));
         }
-        if message.html.is_some() {
-            return Err(Problem::bad_request("the field `html` is allowed only in a batch"));
+        if message.html.is_some() || message.assistant.is_some() {
+            return Err(Problem::bad_request(
+                "the fields `html` and `assistant` are allowed only in a batch",
+            ));
         }
         check_size(&message)?;
         Ok(Self {
@@ -52,20 +55,20 @@ impl MessagesToSend {
                 "streaming: a message in a batch cannot be streaming",
             ));
         }
-        if messages.iter().any(|message| !message.buttons.is_empty()) {
-            return Err(Problem::bad_request("buttons: a message in a batch cannot have them"));
-        }
         Ok(Self { messages, batch: true })
     }
 
-    pub(crate) fn has_html(&self) -> bool {
-        self.messages.iter().any(|message| message.html.is_some())
+    /// Returns whether this is a batch with fields that only an import can set.
+    pub(crate) fn has_extras(&self) -> bool {
+        let has_any = |it: &BatchPost| it.html.is_some() || it.assistant.is_some() || !it.buttons.is_empty();
+        self.batch && self.messages.iter().any(has_any)
     }
 
     /// Validates the fields of each message (400) and builds the command, whose answer is that of `SendMessages`.
     pub(crate) fn into_command(mut self, room: String) -> Result<Command, Problem> {
         let is_streaming = self.messages.iter().any(|message| message.streaming);
-        let html = (self.has_html()).then(|| self.messages.iter().map(|message| message.html.clone()).collect());
+        let extras: Option<Result<_, _>> =
+            (self.has_extras()).then(|| self.messages.iter_mut().map(take_extras).collect());
         let first = self.messages.first_mut();
         let buttons = self::buttons(first.map(|it| std::mem::take(&mut it.buttons)).unwrap_or_default())?;
         let send = SendMessages {
@@ -73,8 +76,8 @@ impl MessagesToSend {
             messages: self.messages.into_iter().map(new_message).collect::<Result<_, _>>()?,
             batch: self.batch,
         };
-        if let Some(html) = html {
-            return Ok(ImportMessages { send, html }.into());
+        if let Some(extras) = extras.transpose()? {
+            return Ok(ImportMessages { send, extras }.into());
         }
         match (is_streaming, buttons.is_empty()) {
             (false, true) => Ok(send.into()),
@@ -119,6 +122,20 @@ fn check_size(message: &BatchPost) -> Result<(), Problem> {
     message.attributes.as_ref().map_or(Ok(()), checks::attributes_size)
 }
 
+/// Takes the fields that only an import can set, and validates them (400).
+fn take_extras(message: &mut BatchPost) -> Result<Extras, Problem> {
+    let no_name = || Problem::bad_request("assistant: the name needs a letter or a digit");
+    let assistant = message
+        .assistant
+        .take()
+        .map(|name| shown_name(&name).ok_or_else(no_name));
+    Ok(Extras {
+        html: message.html.take(),
+        assistant: assistant.transpose()?,
+        buttons: buttons(std::mem::take(&mut message.buttons))?,
+    })
+}
+
 /// Validates the fields of one message (400) and converts it for the state machine.
 fn new_message(message: BatchPost) -> Result<NewMessage, Problem> {
     let BatchPost {
@@ -130,6 +147,7 @@ fn new_message(message: BatchPost) -> Result<NewMessage, Problem> {
         sender,
         sent_at,
         html: _,
+        assistant: _,
         thread,
         mentions,
         files,

@@ -7,7 +7,7 @@ use quorate_state_machine::chat::messages::buttons::{self, Button, Style};
 use crate::render::time::format_ms;
 
 /// Returns the buttons of a message. Corrupt ones are left out, so that they do not break a whole page.
-pub(crate) fn of_message(packed: &[u8]) -> Vec<wire::Button> {
+pub fn of_message(packed: &[u8]) -> Vec<wire::Button> {
     buttons::unpack(packed).into_iter().flatten().map(button).collect()
 }
 

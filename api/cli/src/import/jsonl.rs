@@ -13,10 +13,12 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::ops::ControlFlow;
 
 use jiff::Timestamp;
-use quorate_client::wire::{Attributes, BatchMessage, BatchPost, Mentions, Message};
+use quorate_client::wire::{Attributes, BatchMessage, BatchPost, Button, Mentions, Message};
 use quorate_state_machine::accounts::erasure::ERASED_NAME;
+use quorate_state_machine::chat::messages::buttons;
 use quorate_state_machine::{Rejection, fields, names};
-use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer};
 
 use super::format::Format;
 use super::key::FileKey;
@@ -39,11 +41,20 @@ struct InputLine {
     mentions: Option<Mentions>,
     attributes: Option<Attributes>,
     html: Option<String>,
+    #[serde(default, deserialize_with = "unless_foreign")]
+    assistant: Option<String>,
+    #[serde(default, deserialize_with = "unless_foreign")]
+    buttons: Vec<Button>,
     preview_rev: Option<u64>,
     /// The ids of files that were uploaded to this cluster. An export's `files` field is ignored, because it may refer
     /// to another cluster.
     #[serde(default)]
     file_ids: Vec<String>,
+}
+
+/// Ignores a field of another form than ours. Files of other systems may have one with the same name.
+fn unless_foreign<'de, D: Deserializer<'de>, T: DeserializeOwned + Default>(field: D) -> Result<T, D::Error> {
+    Ok(serde_json::from_value(serde_json::Value::deserialize(field)?).unwrap_or_default())
 }
 
 #[derive(Debug)]
@@ -156,6 +167,8 @@ impl Format for JsonLines {
         post.thread = given.thread.and_then(|seq| self.target_seq(seq));
         post.mentions = given.mentions;
         post.files = given.file_ids;
+        post.assistant = given.assistant.filter(|name| name.contains(char::is_alphanumeric));
+        post.buttons = given.buttons;
         // Older clusters do not know the field, and take the attribute for the HTML.
         let attributes = post.attributes.as_ref();
         let attribute = attributes.and_then(|all| all.get("matrix_html")?.as_str());
@@ -200,7 +213,7 @@ fn parse(line: &TextLine) -> Result<(InputLine, BatchMessage), String> {
         sender: Some(given.sender.clone()),
         sent_at: Some(normalize_time(&given.sent_at)?),
     };
-    let checked = check(&message, &given.sender);
+    let checked = check(&message, &given.sender).and_then(|()| check_buttons(&given.buttons));
     checked.map_err(|rejection| format!("is not a valid message: {}", rejection.detail))?;
     Ok((given, message))
 }
@@ -214,6 +227,21 @@ fn check(message: &BatchMessage, sender: &str) -> Result<(), Rejection> {
     let attributes = message.attributes.as_ref().map(serde_json::Map::to_owned);
     let attributes = attributes.map(|attributes| serde_json::Value::from(attributes).to_string());
     attributes.as_deref().map_or(Ok(()), fields::message_attributes)
+}
+
+fn check_buttons(given: &[Button]) -> Result<(), Rejection> {
+    let stored = given.iter().cloned().map(|button| buttons::Button {
+        id: button.id,
+        label: button.label,
+        style: buttons::Style::Plain,
+        options: (button.options.into_iter())
+            .map(|it| buttons::Choice {
+                id: it.id,
+                label: it.label,
+            })
+            .collect(),
+    });
+    buttons::check(&stored.collect::<Vec<_>>())
 }
 
 /// Normalises a time with any offset to UTC with milliseconds, as the store returns it. Otherwise a repeated import

@@ -106,5 +106,5 @@ async fn erased_until(client: &Client, name: &str) -> Result<Option<Timestamp>, 
 pub(super) fn empty(message: &mut BatchPost) {
     (message.sender, message.text, message.files) = (Some(ERASED_NAME.to_owned()), String::new(), Vec::new());
     (message.kind, message.client_id, message.attributes, message.mentions) = (None, None, None, None);
-    message.html = None;
+    (message.html, message.assistant, message.buttons) = (None, None, Vec::new());
 }

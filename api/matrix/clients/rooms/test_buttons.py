@@ -31,6 +31,21 @@ def test_labels_follow_the_text_until_the_buttons_are_removed(ada, bob):
     assert "Approve" not in json.dumps(bob.events(room))
 
 
+def test_an_edit_keeps_its_html(ada):
+    room = ada.matrix.create_room()
+    ok(ada.request("POST", f"{room.v1}/messages", {"text": "Go?", "buttons": [{"id": "a", "label": "<i>"}]}))
+    sent = ada.last_message(room)
+    html = "<p><b>Go</b></p>"
+    labels = f"<p>{LINE} [&lt;i>]</p>"
+    new = {"msgtype": "m.text", "body": f"**Go**\n\n{LINE} [<i>]"}
+    formatted = {**new, "format": "org.matrix.custom.html", "formatted_body": html + labels}
+    relation = {"rel_type": "m.replace", "event_id": sent.event_id}
+    ok(ada.matrix.send_event(room, "m.room.message", {**new, "m.new_content": formatted, "m.relates_to": relation}))
+    assert ada.last_event(room)["content"]["m.new_content"] == formatted
+    message = ada.messages(room)[-1]
+    assert (message["text"], message["html"]) == ("**Go**", html)
+
+
 def test_a_label_is_no_markdown(ada):
     room = ada.matrix.create_room()
     buttons = [{"id": "a", "label": "`[a](https://example.org)"}]

@@ -143,6 +143,7 @@ pub(super) fn visit(command: &mut Command, each: &mut dyn FnMut(&mut String)) ->
         Command::React(react) => texts.fixed(Some(&react.key)),
         Command::AddEmoji(add) => texts.fixed(Some(&add.name)),
         Command::SendButtons(send) => texts.buttons(&mut send.buttons),
+        Command::ImportMessages(import) => texts.buttons(import.extras.iter_mut().flat_map(|it| &mut it.buttons)),
         Command::UpdateMessage(edit) => texts.buttons(edit.buttons.0.iter_mut().flatten()),
         Command::SendEvent(event) if event.kind == kinds::REACTION => {
             event.visit_further_texts(&mut |text| texts.fixed(Some(text)));

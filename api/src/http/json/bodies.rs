@@ -57,6 +57,8 @@ pub(crate) struct BatchPost {
     #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) html: Option<String>,
     #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
+    pub(crate) assistant: Option<String>,
+    #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) thread: Option<u64>,
     #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) mentions: Option<wire::Mentions>,

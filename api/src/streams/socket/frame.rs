@@ -319,8 +319,10 @@ impl Fields<'_> {
         Ok(Box::new(SendRequest {
             idempotency: idempotency.transpose()?,
             command: match self.if_unencrypted {
-                Some(true) if outgoing.has_html() => {
-                    return Err(Problem::bad_request("html: an import cannot depend on encryption"));
+                Some(true) if outgoing.has_extras() => {
+                    return Err(Problem::bad_request(
+                        "html, assistant, buttons: an import cannot depend on encryption",
+                    ));
                 }
                 Some(true) => IfUnencrypted::around(outgoing.into_command(room)?),
                 _ => outgoing.into_command(room)?,

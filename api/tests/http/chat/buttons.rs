@@ -192,6 +192,34 @@ async fn buttons_are_bounded_and_are_never_dropped_silently() {
 }
 
 #[tokio::test]
+async fn only_an_import_sets_the_assistant_and_its_buttons_reach_the_sender() {
+    let (node, position) = asked().await;
+    let (at, name) = ("2020-01-01T00:00:00Z", "Tea)\n@room");
+    let plain = json!({"text": "a", "sender": "cy", "sent_at": at});
+    let copy = json!({"text": "b", "sender": "bob", "sent_at": at, "assistant": name, "buttons": buttons()});
+    let batch = format!("{MESSAGES}/batch");
+    for (who, message, status) in [
+        ("ann", json!({"text": "t", "assistant": "Tea"}), 400),
+        ("ann", json!({"text": "t", "sent_at": at, "assistant": "Tea"}), 403),
+        ("ann", json!({"text": "t", "sent_at": at, "buttons": buttons()}), 403),
+        ("root", json!({"text": "t", "sent_at": at, "assistant": "()"}), 400),
+    ] {
+        let body = json!({"messages": [message]});
+        ask(&node, who, "POST", &batch, body).await.expect(status);
+    }
+    node.post(MESSAGES, json!({"text": "t", "assistant": "Tea"}))
+        .await
+        .expect(400);
+    succeed(&node, "root", "POST", &batch, json!({"messages": [plain, copy]})).await;
+    for (seq, expected) in [(2, json!([null, null])), (3, json!(["Tea room", buttons()]))] {
+        let message = get(&node, "ann", &format!("{MESSAGES}/{seq}")).await;
+        assert_eq!(json!([message["assistant"], message["buttons"]]), expected);
+    }
+    assert!(press(&node, "ann", 3).await.status.is_success());
+    assert_eq!(events_in_feed(&node, "bob", &position, "press").await.len(), 1);
+}
+
+#[tokio::test]
 async fn labels_and_presses_go_with_their_message_and_presses_with_their_user() {
     for (path, keeps_labels) in [
         (QUESTION, false),

@@ -37,7 +37,10 @@ impl Command {
             // It reads each message of its chain, and marks the first.
             Command::ForwardMessage(it) => MEDIUM + of_send(&it.send),
             Command::ImportMessages(it) => {
-                let amended = it.html.iter().flatten().map(|html| 2 + html.len() / ROW_BYTES);
+                let amended = it.extras.iter().filter(|extras| !extras.is_empty()).map(|extras| {
+                    let labels = extras.buttons.iter().map(|button| 1 + button.options.len());
+                    2 + extras.html.as_ref().map_or(0, String::len) / ROW_BYTES + labels.sum::<usize>()
+                });
                 5 + of_send(&it.send) + amended.sum::<usize>()
             }
             Command::EditMessage(it) => of_edit(it.mentions.0.as_ref()),

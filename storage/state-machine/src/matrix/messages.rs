@@ -66,7 +66,32 @@ pub(super) fn with_assistant(row: &MessageRow, text: &str) -> Option<String> {
     Some(format!("(via assistant {name})\n\n{text}"))
 }
 
-/// Removes that line from an edit, because a Matrix client sends back the text that it has shown.
+/// Puts that line before the text of an edit, and `added` after it. The HTML gets the same, and so stays.
+pub(super) fn add_lines(row: &MessageRow, content: &mut Value, added: &str) {
+    let paragraph = |line: &str| match line.trim_ascii() {
+        "" => String::new(),
+        line => format!("<p>{}</p>", line.replace('&', "&amp;").replace('<', "&lt;")),
+    };
+    // The quotation of a forward has no HTML.
+    let html = content["formatted_body"]
+        .as_str()
+        .filter(|_| row.forward_rev.0.is_none());
+    let first = paragraph(&with_assistant(row, "").unwrap_or_default());
+    let html = html.map(|html| format!("{first}{html}{}", paragraph(added)));
+    let text = format!("{}{added}", content["body"].as_str().unwrap_or_default());
+    set_formatted(content, &with_assistant(row, &text).unwrap_or(text), html);
+}
+
+/// Like [`set_text`], but gives the content this HTML in the format that it has.
+pub(super) fn set_formatted(content: &mut Value, text: &str, html: Option<String>) {
+    let format = content["format"].clone();
+    set_text(content, text);
+    if let Some(html) = html.filter(|_| format.is_string()) {
+        (content["format"], content["formatted_body"]) = (format, html.into());
+    }
+}
+
+/// Removes the assistant's line from an edit, because a Matrix client sends back the text that it has shown.
 pub(super) fn without_assistant(row: &MessageRow, text: &str) -> Option<String> {
     let line = with_assistant(row, "")?;
     Some(text.strip_prefix(line.trim_end())?.trim_start_matches('\n').to_owned())

@@ -73,6 +73,26 @@ fn the_html_and_an_apps_attributes_stay_apart() {
 }
 
 #[test]
+fn the_assistant_and_the_buttons_are_kept_unless_the_sender_is_erased() {
+    let mut given = Message {
+        assistant: Some("Tea".into()),
+        buttons: vec![Button::new("yes", "Approve")],
+        ..message(1, "hi", None)
+    };
+    let mut file = file(std::slice::from_ref(&given));
+    let mut sent = file.message(1, &json(&given)).expect("a message");
+    assert_eq!((&sent.assistant, &sent.buttons), (&given.assistant, &given.buttons));
+    crate::import::senders::empty(&mut sent);
+    assert_eq!((sent.assistant, sent.buttons), (None, Vec::new()));
+
+    given.buttons.push(Button::new("yes", "Again"));
+    assert!(parse(&json(&given)).is_err_and(|why| why.contains("used twice")));
+    let foreign = r#"{"sender":"a","sent_at":"2026-01-02T03:04:05Z","text":"","assistant":true,"buttons":["x"]}"#;
+    let sent = file.message(1, &line(foreign)).expect("a message");
+    assert_eq!((sent.assistant, sent.buttons), (None, Vec::new()));
+}
+
+#[test]
 fn optional_fields_are_kept() {
     let given = Message {
         client_id: Some("c".into()),

@@ -127,7 +127,7 @@ pub struct Post {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub streaming: bool,
     /// Buttons and lists to show below the message. A message cannot have them while it starts streaming, nor in a
-    /// batch, a forward or a schedule. An edit can add them.
+    /// forward or a schedule. An edit can add them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 10))]
     pub buttons: Vec<Button>,
@@ -194,6 +194,15 @@ pub struct BatchPost {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     pub html: Option<String>,
+    /// The name of the assistant that wrote the message. It is reduced to a few plain words, and needs a letter or a
+    /// digit. The conditions of `html` apply.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub assistant: Option<String>,
+    /// Buttons and lists, whose presses go to the message's sender. The conditions of `html` apply.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 10))]
+    pub buttons: Vec<Button>,
     /// The seq of a thread's root message, to send this message as a reply in that thread. Such a reply cannot mention
     /// `"room"`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
@@ -220,7 +229,7 @@ impl From<Post> for BatchPost {
             mentions,
             files,
             streaming: _,
-            buttons: _,
+            buttons,
         } = post;
         Self {
             text,
@@ -231,6 +240,8 @@ impl From<Post> for BatchPost {
             sender: None,
             sent_at: None,
             html: None,
+            assistant: None,
+            buttons,
             thread,
             mentions,
             files,

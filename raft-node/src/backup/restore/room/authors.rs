@@ -47,7 +47,8 @@ impl Authors {
             (message.sender, message.kind) = (ERASED_NAME.to_owned(), "text".to_owned());
             (message.text, message.attributes, message.client_id, message.mentions.0) = (None, None, None, None);
             message.redacted_at_ms.get_or_insert(message.sent_at_ms);
-            message.node_data.0 = None;
+            (message.node_data.0, message.assistant.0) = (None, None);
+            message.buttons.0.clear();
             message.files.0.clear();
         }
     }
@@ -225,9 +226,11 @@ fn with_id_suffix(name: &str, id: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use quorate_state_machine::names;
+    use quorate_state_machine::engine::codec::Since;
+    use quorate_state_machine::{Revision, Seq, names};
     use serde_json::json;
 
+    use super::super::old_room::line;
     use super::*;
 
     fn user(name: &str, id: u64, created_at: &str) -> wire::User {
@@ -251,6 +254,45 @@ mod tests {
         assert_eq!(new(None, other()).as_deref(), Some("bob-7"));
         assert_eq!(new(None, None), None, "the import creates the user");
         assert_eq!(new(None, Some(user("bob", 9, after))), None, "this restore created it");
+    }
+
+    #[test]
+    fn a_line_has_the_assistant_and_the_buttons_unless_its_sender_is_erased() {
+        let mut message = Message {
+            room: "den".to_owned(),
+            seq: Seq(1),
+            rev: Revision(1),
+            sender: "bob".to_owned(),
+            sent_at_ms: 0,
+            kind: "text".to_owned(),
+            text: Some("Deploy?".to_owned()),
+            client_id: None,
+            reply_to: None,
+            attributes: None,
+            edited_at_ms: None,
+            redacted_at_ms: None,
+            sender_id: Since(Some(UserId(7))),
+            thread: Since(None),
+            mentions: Since(None),
+            count: Since(0),
+            files: Since::default(),
+            streaming: Since::default(),
+            has_edited_extras: Since(false),
+            is_forward: Since(false),
+            assistant: Since(Some("Tea".to_owned())),
+            // One button with the id "a" and the label "b", in the plain style and without options.
+            buttons: Since(b"\x01\x01a\x01b\0\0".to_vec()),
+            node_data: Since(None),
+        };
+        let extras = |message: &Message| {
+            let line = line(message, message.sender.clone(), Vec::new()).expect("a line");
+            json!([line["assistant"], line["buttons"]])
+        };
+        assert_eq!(extras(&message), json!(["Tea", [{"id": "a", "label": "b"}]]));
+        let mut authors = Authors::default();
+        authors.erased.insert((7, "bob".to_owned()));
+        authors.apply_erasures(&mut message);
+        assert_eq!(extras(&message), json!([null, null]));
     }
 
     #[test]

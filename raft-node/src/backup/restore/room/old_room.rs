@@ -230,7 +230,7 @@ pub(super) fn refused(code: Code) -> anyhow::Error {
 }
 
 /// Returns a message in the format of `quorate export`, with only the fields that an import reads.
-fn line(message: &Message, sender: String, file_ids: Vec<String>) -> anyhow::Result<Value> {
+pub(super) fn line(message: &Message, sender: String, file_ids: Vec<String>) -> anyhow::Result<Value> {
     let time = |ms: u64| anyhow::Ok(format!("{:.3}", Timestamp::from_millisecond(i64::try_from(ms)?)?));
     let mut line = json!({
         "seq": message.seq.0,
@@ -251,6 +251,9 @@ fn line(message: &Message, sender: String, file_ids: Vec<String>) -> anyhow::Res
     let attributes = message.attributes.as_deref().map(serde_json::from_str);
     set("attributes", attributes.transpose()?);
     set("html", message.borrowed().html().map(Value::from));
+    set("assistant", message.assistant.0.clone().map(Value::from));
+    let buttons = quorate_api::render_buttons(&message.buttons.0);
+    set("buttons", (!buttons.is_empty()).then(|| json!(buttons)));
     set("preview_rev", message.borrowed().preview_rev().map(|rev| rev.0.into()));
     let redacted_at = message.redacted_at_ms.map(time).transpose()?;
     set("redacted_at", redacted_at.map(Value::from));

@@ -22,7 +22,7 @@ const ID_BYTES_MAX: usize = 100;
 const LABEL_BYTES_MAX: usize = 200;
 const PACKED_BYTES_MAX: usize = 64 << 10;
 /// Begins the line in which Matrix clients get the labels.
-const MATRIX_LINE: &str = "Buttons that this app cannot show:";
+pub(crate) const MATRIX_LINE: &str = "Buttons that this app cannot show:";
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Button {
@@ -90,7 +90,9 @@ impl Rules for SendButtons {
     fn check(&mut self) -> Result<(), Rejection> {
         let mut messages = self.send.messages.iter();
         if self.send.batch || messages.any(|it| it.sender.is_some() || it.sent_at_ms.is_some()) {
-            return Err(bad("buttons: neither a batch nor an import can have them".to_owned()));
+            return Err(bad(
+                "buttons: this command sends neither a batch nor an import".to_owned()
+            ));
         }
         check(&self.buttons)?;
         self.send.check()

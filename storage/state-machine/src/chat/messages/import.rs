@@ -1,11 +1,14 @@
-//! Importing messages whose HTML differs from their attribute `matrix_html`, as an export may have them.
+//! Importing messages with the fields that an export may have, and that an ordinary batch cannot set.
 
+use super::buttons::{self, Button};
 use super::node_data::Parts;
 use super::{SendMessages, safe_html};
 use crate::engine::apply::SendResponse;
 use crate::engine::prelude::*;
 use crate::engine::version::APPS_ATTRIBUTES;
+use crate::fields;
 use crate::limits::MESSAGE_ATTRIBUTES_BYTES_MAX;
+use crate::policy::quota::{self, Quota};
 
 /// Imports a batch. The attributes of a message that is given its HTML all belong to the app. For admins and root.
 ///
@@ -13,24 +16,50 @@ use crate::limits::MESSAGE_ATTRIBUTES_BYTES_MAX;
 /// raise-version 7
 /// create-user ada
 /// @ada create-room den group
-/// @ada ImportMessages den 1 a None None None None None Some 5 true 1 Some <b>a
-/// ImportMessages den 1 a None None None None None None true 1 Some <b>a
-/// ImportMessages den 1 a None None None Some {"matrix_html":"own"} None Some 5 true 1 Some <b>a
+/// @ada ImportMessages den 1 a None None None None None Some 5 true 1 Some <b>a None 0
+/// ImportMessages den 1 a None None None None None None true 1 Some <b>a None 0
+/// ImportMessages den 1 a None None None Some {"matrix_html":"own"} None Some 5 true 1 Some <b>a None 0
 /// get-message den 1
 /// ---
 /// 1 @0 version=7
 /// 2 @1 user ada id=1 rev=1 created_at=0
 /// 3 @2 room den id=1 group rev=2 by=ada members=1 seqs=0..0 created_at=0
 /// 4 @2 refused Forbidden: only admins and root may set the sender or the time of a message
-/// 5 @2 refused BadRequest: html: only a message in a batch that has `sent_at` can have it
+/// 5 @2 refused BadRequest: html, assistant, buttons: only a message in a batch that has `sent_at` can have them
 /// 6 @3 sent den seqs=1 rev=3
 /// 7 1 root "a" rev=3 at=5 attributes={"matrix_html":"own"} node_data={"matrix_html":"<b>a</b>"}
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ImportMessages {
     pub send: SendMessages,
-    /// One item for each message. Empty HTML says that the message has none.
-    pub html: Vec<Option<String>>,
+    /// One item for each message.
+    pub extras: Vec<Extras>,
+}
+
+/// What an imported message has besides the fields of a new one.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Extras {
+    /// Empty HTML says that the message has none.
+    pub html: Option<String>,
+    /// The name of the assistant that wrote the message.
+    pub assistant: Option<String>,
+    /// Their presses go to the sender of the imported message.
+    pub buttons: Vec<Button>,
+}
+
+impl Extras {
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        if (self.html.as_ref()).is_some_and(|html| html.len() > MESSAGE_ATTRIBUTES_BYTES_MAX) {
+            let detail = format!("html must be at most {MESSAGE_ATTRIBUTES_BYTES_MAX} bytes");
+            return Err(Rejection::new(Code::TooLarge, detail));
+        }
+        self.assistant.as_deref().map_or(Ok(()), fields::display_name)?;
+        buttons::check(&self.buttons)
+    }
 }
 
 impl Rules for ImportMessages {
@@ -46,18 +75,15 @@ impl Rules for ImportMessages {
     }
 
     fn check(&mut self) -> Result<(), Rejection> {
-        let mut messages = self.send.messages.iter().zip(&self.html);
+        let mut messages = self.send.messages.iter().zip(&self.extras);
         if !self.send.batch
-            || self.html.len() != self.send.messages.len()
-            || messages.any(|(message, html)| html.is_some() && message.sent_at_ms.is_none())
+            || self.extras.len() != self.send.messages.len()
+            || messages.any(|(message, extras)| !extras.is_empty() && message.sent_at_ms.is_none())
         {
-            let detail = "html: only a message in a batch that has `sent_at` can have it";
+            let detail = "html, assistant, buttons: only a message in a batch that has `sent_at` can have them";
             return Err(Rejection::new(Code::BadRequest, detail));
         }
-        if (self.html.iter().flatten()).any(|html| html.len() > MESSAGE_ATTRIBUTES_BYTES_MAX) {
-            let detail = format!("html must be at most {MESSAGE_ATTRIBUTES_BYTES_MAX} bytes");
-            return Err(Rejection::new(Code::TooLarge, detail));
-        }
+        self.extras.iter().try_for_each(Extras::check)?;
         self.send.check()
     }
 
@@ -65,9 +91,9 @@ impl Rules for ImportMessages {
         let read = context.read();
         let room = read.accessible_room(&context.caller, &self.send.room)?.room;
         let mut last = read.tail(room)?.last_seq;
-        let given = self.send.messages.iter().zip(self.html);
+        let given = self.send.messages.iter().zip(self.extras);
         let given: Vec<_> = given
-            .map(|(message, html)| html.map(|html| (message.attributes.clone(), html)))
+            .map(|(message, extras)| (!extras.is_empty()).then(|| (message.attributes.clone(), extras)))
             .collect();
         let applied = self.send.apply(context)?;
         let SendResponse::Batch(sent) = &applied.answer else {
@@ -75,11 +101,16 @@ impl Rules for ImportMessages {
         };
         for (&seq, given) in sent.seqs.iter().zip(given) {
             // A message whose client id was used before has an earlier seq, and stays as it is.
-            if let Some((attributes, html)) = given.filter(|_| seq > last) {
+            if let Some((attributes, extras)) = given.filter(|_| seq > last) {
                 let mut row = context.read().unrestricted().require(at::Message { room, seq })?;
-                let mut parts = Parts::new(attributes)?;
-                parts.set_html(Some(&safe_html::sanitize(&html)));
-                parts.store(&mut row)?;
+                if let Some(html) = extras.html {
+                    let mut parts = Parts::new(attributes)?;
+                    parts.set_html(Some(&safe_html::sanitize(&html)));
+                    parts.store(&mut row)?;
+                }
+                row.assistant.0 = extras.assistant;
+                buttons::replace(&mut row, &extras.buttons);
+                quota::charge(context, Quota::Bytes, row.buttons.0.len() as u64)?;
                 context.put(at::Message { room, seq }, &row);
             }
             last = last.max(seq);

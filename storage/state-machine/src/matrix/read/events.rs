@@ -422,9 +422,7 @@ impl RoomView<'_> {
                 if let Some(quoted) = added.or_else(|| message.assistant.0.as_ref().map(|_| String::new())) {
                     let mut edit = parse(&event.content);
                     if let Some(new_content) = edit.get_mut("m.new_content").filter(|it| it.is_object()) {
-                        let text = format!("{}{quoted}", new_content["body"].as_str().unwrap_or_default());
-                        let text = messages::with_assistant(&message, &text).unwrap_or(text);
-                        messages::set_text(new_content, &text);
+                        messages::add_lines(&message, new_content, &quoted);
                     }
                     event.content = edit.to_string();
                 }

@@ -71,3 +71,77 @@ pub(super) fn before_edit<V: View + ?Sized>(
         _ => None,
     })
 }
+
+/// What the nodes add to a text for Matrix clients, which send it back in an edit.
+#[derive(Clone, Copy)]
+pub(super) enum Added<'a> {
+    Words(&'a str),
+    /// The rest of the line that begins with these words.
+    LineFrom(&'a str),
+}
+
+/// Returns the HTML of a content without the added text. `None` if it has no HTML, or the text cannot be cut out.
+pub(super) fn without(content: &Value, added: Added<'_>) -> Option<String> {
+    let html = content["formatted_body"].as_str()?;
+    let kept = cut(html, added)?;
+    // A cut inside a tag could reveal text that checks have not seen.
+    let seen = cut(&safe_html::sanitize(html), added)?;
+    (safe_html::sanitize(&kept) == safe_html::sanitize(&seen)).then_some(kept)
+}
+
+fn cut(html: &str, added: Added<'_>) -> Option<String> {
+    const BREAKS: [&str; 4] = ["\n", "<br>", "<br/>", "<br />"];
+    let (Added::Words(words) | Added::LineFrom(words)) = added;
+    let Some((mut before, mut after)) = html.split_once(words) else {
+        return Some(html.to_owned());
+    };
+    if let Added::LineFrom(_) = added {
+        let ends = BREAKS.iter().chain(&["</p>"]).filter_map(|end| after.find(end));
+        after = &after[ends.min().unwrap_or(after.len())..];
+    }
+    if let Some(outside) = before.strip_suffix("<p>").zip(after.strip_prefix("</p>")) {
+        (before, after) = outside;
+    }
+    while let Some(rest) = BREAKS.iter().find_map(|it| before.strip_suffix(it)) {
+        before = rest;
+    }
+    while let Some(rest) = BREAKS.iter().find_map(|it| after.strip_prefix(it)) {
+        after = rest;
+    }
+    let has_break = before.is_empty() || after.is_empty() || before.ends_with("<p>") || before.ends_with("</p>");
+    let gap = if has_break || after.starts_with("</p>") {
+        ""
+    } else {
+        "<br>"
+    };
+    Some(format!("{before}{gap}{after}")).filter(|kept| !kept.contains(words))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_edit_keeps_its_html_without_the_added_text() {
+        let (line, words) = (Added::LineFrom("Buttons:"), Added::Words("(via Tea)"));
+        for (html, added, expected) in [
+            (
+                "<p><b>a</b></p>\n<p>Buttons: <code>[x]</code></p>\n",
+                line,
+                Some("<p><b>a</b></p>"),
+            ),
+            ("<b>a</b><br /><br />Buttons: [x]", line, Some("<b>a</b>")),
+            ("<b>a</b><br>Buttons: [x]<br>b", line, Some("<b>a</b><br>b")),
+            ("<b>a</b>", line, Some("<b>a</b>")),
+            ("<p>(via Tea)</p>\n<p><b>a</b></p>", words, Some("<p><b>a</b></p>")),
+            ("(via Tea)<br><br><b>a</b>", words, Some("<b>a</b>")),
+            ("<p>Buttons: [x]</p><p>Buttons: [y]</p>", line, None),
+            ("<a title=\"Buttons:\"\nx=\">unseen\">a</a>", line, None),
+        ] {
+            let kept = without(&json!({ "formatted_body": html }), added);
+            assert_eq!(kept.as_deref(), expected, "{html}");
+        }
+    }
+}

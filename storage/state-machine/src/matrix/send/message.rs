@@ -3,7 +3,8 @@
 
 use serde_json::Value;
 
-use super::{SendEvent, html, mentions};
+use super::html::{self, Added};
+use super::{SendEvent, mentions};
 use crate::access::event_ids::{EventId, Point, parse_media_uri};
 use crate::access::event_kinds::{ENCRYPTED, MESSAGE, MESSAGES, REACTION};
 use crate::access::levels::Power;
@@ -116,11 +117,14 @@ pub(super) fn send<V: View>(
             if !row.buttons.0.is_empty()
                 && let Some(text) = buttons::without_matrix_line(native_text(&content[NEW_CONTENT], context.version))
             {
-                messages::set_text(&mut content[NEW_CONTENT], &text);
+                let html = html::without(&content[NEW_CONTENT], Added::LineFrom(buttons::MATRIX_LINE));
+                messages::set_formatted(&mut content[NEW_CONTENT], &text, html);
                 messages::set_text(&mut content, &text);
             }
             if let Some(text) = messages::without_assistant(row, native_text(&content[NEW_CONTENT], context.version)) {
-                messages::set_text(&mut content[NEW_CONTENT], &text);
+                let label = messages::with_assistant(row, "").unwrap_or_default();
+                let html = html::without(&content[NEW_CONTENT], Added::Words(label.trim_end()));
+                messages::set_formatted(&mut content[NEW_CONTENT], &text, html);
                 messages::set_text(&mut content, &text);
             }
             if row.forward_rev.0.is_some() {
