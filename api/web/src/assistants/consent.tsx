@@ -1,6 +1,6 @@
 // What an assistant opens to connect by OAuth. The person chooses what it may do, and in which rooms.
 
-import { useLoaded } from "@quorate/react/internal";
+import { LoadStatus, useLoaded } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { chat } from "../chat.js";
@@ -9,11 +9,13 @@ import { Entrance } from "../oauth/entrance.js";
 import { type Receiver, Refused, Unanswered, receiverOf } from "../oauth/refusals.js";
 import { oauth } from "../oauth/requests.js";
 import { oauthTexts } from "../oauth/texts.js";
+import { Description } from "./description.js";
 import { RoomChoice } from "./room-choice.js";
 import { assistantTexts } from "./texts.js";
 
 interface Asked extends Receiver {
   name: string;
+  address: string;
   /** The host of the client's metadata document, if it has one. */
   publisher: string | null;
   wants_write: boolean;
@@ -84,6 +86,7 @@ function Choices({ path, asked }: { path: string; asked: Asked }): VNode {
           </>
         )}
       </p>
+      <Connected address={asked.address} />
       <fieldset class="assistant-choice">
         <legend>{texts.whatMay}</legend>
         <Option
@@ -134,6 +137,32 @@ function Choices({ path, asked }: { path: string; asked: Asked }): VNode {
       </fieldset>
       <small>{texts.warning}</small>
     </Approval>
+  );
+}
+
+/** Shows the earlier connections of this address, because a new one with fewer rights does not end them. */
+function Connected({ address }: { address: string }): VNode {
+  const texts = assistantTexts();
+  const loaded = useLoaded(() => chat.quorate.access.assistants());
+  const earlier = loaded.value?.assistants.filter((one) => one.address === address) ?? [];
+  if (earlier.length === 0) {
+    return <LoadStatus of={loaded} />;
+  }
+  return (
+    <section class="assistant-earlier" aria-label={texts.connectedAlready}>
+      <p>
+        <strong>{texts.connectedAlready}</strong>
+        <br />
+        {texts.earlierStay}
+      </p>
+      <ul class="assistant-list">
+        {earlier.map((one) => (
+          <li key={one.assistant}>
+            <Description of={one} />
+          </li>
+        ))}
+      </ul>
+    </section>
   );
 }
 

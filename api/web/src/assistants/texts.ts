@@ -6,6 +6,9 @@ const en = {
   consent: "Connect this assistant?",
   publishedBy: "Its description comes from:",
   anyProgram: "Any program on this device can use this name.",
+  connectedAlready: "Already connected from this address",
+  earlierStay:
+    "These connections keep their rights, whatever you choose here. You can disconnect them in your settings.",
   whatMay: "What may it do?",
   read: "Only read",
   write: "Read, send messages and react",
@@ -54,6 +57,8 @@ const zh: typeof en = {
   consent: "连接此助手？",
   publishedBy: "其描述来自：",
   anyProgram: "此设备上的任何程序都可以使用这个名称。",
+  connectedAlready: "此地址已有连接",
+  earlierStay: "无论你在这里如何选择，这些连接都会保留原有权限。你可以在设置中断开它们。",
   whatMay: "允许它做什么？",
   read: "仅读取",
   write: "读取、发送消息和添加表情回应",

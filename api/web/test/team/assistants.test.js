@@ -100,6 +100,8 @@ test(
     const allow = () => page.getByRole("button", { name: "Allow" }).click();
     await eventually(async () => (await page.getByRole("checkbox").count()) === 200, "all rooms are offered");
     assert.ok(await page.getByLabel("Only read").isChecked());
+    const earlier = page.getByRole("region", { name: "Already connected from this address" });
+    assert.equal(await earlier.count(), 0);
     await allow();
     await page.getByText("Choose at least one room.").waitFor();
     await page.getByLabel("Find a room").fill("room-19");
@@ -114,6 +116,19 @@ test(
     await page.waitForURL(`${redirect_uri}*`);
     const { access_token, scope } = (await redeem(client, page.url())).body;
     assert.equal(scope, "read write");
+
+    await page.goto(`${origin}/oauth/authorize?${query(client)}`);
+    for (const text of ["keep their rights", "May read, send messages and react", "In 12 rooms"]) {
+      await earlier.getByText(text).waitFor();
+    }
+    await checkAppearance(page, "assistants-consent-again");
+    const other = { redirect_uri: "https://other.example/back" };
+    other.client_id = (await register("Other", other.redirect_uri)).body.client_id;
+    const listed = page.waitForResponse("**/v1/me/assistants");
+    await page.goto(`${origin}/oauth/authorize?${query(other)}`);
+    await (await listed).finished();
+    await eventually(async () => (await page.getByRole("checkbox").count()) === 200, "all rooms are offered");
+    assert.equal(await earlier.count(), 0);
 
     const send = (room) =>
       mcp(access_token, "tools/call", {
