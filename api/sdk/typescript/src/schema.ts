@@ -5015,7 +5015,14 @@ export interface components {
         };
         /** @description A message in a batch. Root and admins may set `sender` and `sent_at` to import messages. */
         BatchMessage: {
+            /**
+             * @description The name of the assistant that wrote the message. It is reduced to a few plain words, and needs a letter or a
+             *     digit. The conditions of `html` apply.
+             */
+            assistant?: string;
             attributes?: components["schemas"]["Attributes"];
+            /** @description Buttons and lists, whose presses go to the message's sender. The conditions of `html` apply. */
+            buttons?: components["schemas"]["Button"][];
             client_id?: components["schemas"]["ClientId"];
             /** @description The ids of the files to attach. The sender must be allowed to read them. */
             files?: components["schemas"]["FileId"][];
@@ -7029,7 +7036,7 @@ export interface components {
             attributes?: components["schemas"]["Attributes"];
             /**
              * @description Buttons and lists to show below the message. A message cannot have them while it starts streaming, nor in a
-             *     batch, a forward or a schedule. An edit can add them.
+             *     forward or a schedule. An edit can add them.
              */
             buttons?: components["schemas"]["Button"][];
             client_id?: components["schemas"]["ClientId"];
@@ -8661,7 +8668,7 @@ export interface components {
             attributes?: components["schemas"]["Attributes"];
             /**
              * @description Buttons and lists to show below the message. A message cannot have them while it starts streaming, nor in a
-             *     batch, a forward or a schedule. An edit can add them.
+             *     forward or a schedule. An edit can add them.
              */
             buttons?: components["schemas"]["Button"][];
             client_id?: components["schemas"]["ClientId"];

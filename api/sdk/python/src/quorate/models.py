@@ -201,11 +201,28 @@ class BanList(TypedDict):
     next_cursor: NotRequired[str]
 
 
+class ButtonOption(TypedDict):
+    id: str
+    label: str
+
+
+ButtonStyle: TypeAlias = Literal["primary", "danger"]
+
+
+class Button(TypedDict):
+    id: str
+    label: str
+    options: NotRequired[list[ButtonOption]]
+    style: NotRequired[ButtonStyle]
+
+
 Mentions: TypeAlias = list[str] | Literal["room"]
 
 
 class BatchMessage(TypedDict):
+    assistant: NotRequired[str]
     attributes: NotRequired[Attributes]
+    buttons: NotRequired[list[Button]]
     client_id: NotRequired[str]
     files: NotRequired[list[str]]
     html: NotRequired[str]
@@ -248,21 +265,6 @@ class BusChangeAccount(TypedDict):
     gone: NotRequired[bool]
     position: str
     room: NotRequired[str]
-
-
-class ButtonOption(TypedDict):
-    id: str
-    label: str
-
-
-ButtonStyle: TypeAlias = Literal["primary", "danger"]
-
-
-class Button(TypedDict):
-    id: str
-    label: str
-    options: NotRequired[list[ButtonOption]]
-    style: NotRequired[ButtonStyle]
 
 
 class File(TypedDict):
