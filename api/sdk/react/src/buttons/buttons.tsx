@@ -61,7 +61,11 @@ export function Buttons({ room, message }: { room: Room; message: StoredMessage 
   // Once the message has changed, it shows the result itself.
   const status = outcome && outcome.state !== "failed" && outcome.rev === rev ? own[outcome.state](outcome.label) : "";
   return (
-    <div ref={frame} className="qr-message-buttons" onFocus={({ target }) => (focused.current = target)}>
+    <div
+      ref={frame}
+      className="qr-message-buttons"
+      onFocus={({ currentTarget }) => (focused.current = currentTarget.querySelector(":focus") ?? undefined)}
+    >
       {buttons.length > 0 && (
         <div role="group" aria-label={own.buttons}>
           {buttons.map((button) => (
@@ -117,8 +121,8 @@ function Choice({ button, isDisabled, press }: ChoiceProps): ReactNode {
       <select
         aria-label={label}
         value={option?.id ?? ""}
-        onChange={({ target }) => {
-          setChosen(target.value);
+        onChange={({ currentTarget }) => {
+          setChosen(currentTarget.value);
         }}
       >
         <option value="">{label}</option>
