@@ -59,6 +59,7 @@ impl Failure {
             _ if self.is_replayed => {
                 "This is the refusal of an earlier try. If its cause is gone, use a new `idempotency_key`."
             }
+            "disk_full" => "Nothing was changed. Tell the user that an admin must free space on the server.",
             _ if self.problem.retryable => "Nothing was changed. Wait a few seconds, then repeat the same call.",
             "not_found" => {
                 "Use `room` exactly as list_rooms gives it, `user` as find_people gives it, and the `seq` of a message \

@@ -13,7 +13,8 @@ use super::{GRANT_TYPES, public_url};
 use crate::call::{Call, Reply, reply};
 
 const SCOPES: [&str; 2] = ["read", "write"];
-pub(super) const WRONG_RESOURCE: &str = "`resource` must be this server's public URL, followed by /mcp";
+pub(super) const WRONG_RESOURCE: &str =
+    "`resource` must be this server's present public URL, followed by /mcp: see /.well-known/oauth-protected-resource";
 
 /// Returns whether a path of this crate belongs to the OAuth of assistants.
 pub(crate) fn has_path(path: &str) -> bool {

@@ -48,7 +48,10 @@ pub fn origin(service: &Service) -> Result<String, &'static str> {
     let settings = service.settings();
     let origin = settings.public_url.clone();
     let origin = origin.filter(|_| settings.mcp && service.accounts.enforced);
-    origin.ok_or("assistants are turned off: an admin can run `quorate setting set mcp=true`")
+    origin.ok_or(
+        "assistants are turned off: an admin can run `quorate setting set mcp=true`. If that is set already, \
+         `quorate setting list` says why this node does not use it",
+    )
 }
 
 /// Verifies the token of a request, which must be an assistant's or a key.

@@ -99,7 +99,9 @@ impl Parser for OwnSettings {
         let (after, problems) = resolve(&stored.clone().changed(&changes));
         // A setting that this node could not use before must not block changes of the others.
         let is_new = |name: &String| changes.0.contains_key(name) || !old_problems.0.contains_key(name);
-        if let Some((_, why)) = problems.0.into_iter().find(|(name, _)| is_new(name)) {
+        let new_problems = problems.0.into_iter().filter(|(name, _)| is_new(name));
+        // Other settings need the public URL, so its own problem is the cause of theirs.
+        if let Some((_, why)) = new_problems.min_by_key(|(name, _)| name != PUBLIC_URL) {
             return Err(why);
         }
         let mut new_keys = Vec::new();

@@ -113,6 +113,7 @@ fn a_wrong_setting_is_refused_with_its_cause() {
         ("issuer.a/b={}", "letters, digits"),
         ("issuer.a", "no such issuer"),
         ("public-url=https://*.test", "wildcards"),
+        ("mcp=true public-url=https://*.test", "wildcards"),
         ("cors-origin=https://a.test,https://*.a.test", "wildcards"),
         ("public-url=https://-", "not a valid name"),
         ("public-url=https://a..test", "not a valid name"),
