@@ -88,6 +88,25 @@ test("the guide's bot gets a press that was repeated through a killed leader whi
   await assert.rejects(ada.post(PRESSES, { path, body: { button: "yes" } }), { code: "conflict" });
 });
 
+test("the guide's bot skips the presses of messages that are no requests", SLOW, async (t) => {
+  const { cluster, tokens } = await start(t, 1);
+  const [approver, ben] = [tokens.approver, tokens.ben].map((token) => new Quorate({ nodes: cluster.urls, token }));
+  const send = (from, body) => from.post("/v1/rooms/{room}/messages", { path: { room }, body });
+  const messages = async () => (await ben.get("/v1/rooms/{room}/messages", { path: { room } })).messages;
+  const example = JSON.parse(/```json\n(.*?)\n```/su.exec(await readFile(GUIDE, "utf8"))[1]);
+  for (const body of [example, { ...example, attributes: { build: 7 } }]) {
+    const { seq } = await send(approver, body);
+    await ben.post(PRESSES, { path: { room, seq }, body: { button: "discard" } });
+  }
+  await send(ben, { text: "May I go on?" });
+  await startBot(t, cluster, tokens.approver);
+  await eventually(async () => (await messages()).length === 4, "the bot answers the request after the presses");
+  assert.deepEqual(
+    (await messages()).map(({ text }) => text),
+    [example.text, example.text, "May I go on?", "ben asks: May I go on?"],
+  );
+});
+
 test("a room follows the buttons, and a user who repeats a press without an answer stores it once", SLOW, async (t) => {
   const { cluster, tokens } = await start(t, 1);
   const proxy = await startProxy(cluster.urls[0]);
