@@ -98,7 +98,8 @@ export function Apps(): VNode {
 /** The address comes first, because an app can give itself any name. */
 function Description({ app, sessions }: { app: string; sessions: readonly Session[] }): VNode {
   const users = [...new Set(sessions.map(({ user }) => `@${user}`))];
-  const name = sessions.find((session) => session.name !== undefined)?.name;
+  // The sessions are sorted by age, oldest first.
+  const name = sessions.flatMap((session) => session.name ?? []).at(-1);
   const lastUse = sessions
     .map(({ last_used_at }) => last_used_at)
     .sort()
@@ -108,7 +109,7 @@ function Description({ app, sessions }: { app: string; sessions: readonly Sessio
       <strong>{app}</strong>
       {name !== undefined && (
         <small>
-          {t.callsItself} <bdi>{name}</bdi>
+          {t.latestName} <bdi>{name}</bdi>
         </small>
       )}
       <small>

@@ -9,7 +9,6 @@ import { Entrance } from "../oauth/entrance.js";
 import { type Receiver, Refused, Unanswered, receiverOf } from "../oauth/refusals.js";
 import { oauth } from "../oauth/requests.js";
 import { oauthTexts } from "../oauth/texts.js";
-import { Description } from "./description.js";
 import { RoomChoice } from "./room-choice.js";
 import { assistantTexts } from "./texts.js";
 
@@ -51,6 +50,8 @@ function Choices({ path, asked }: { path: string; asked: Asked }): VNode {
   const [write, setWrite] = useState(false);
   const [isAll, setIsAll] = useState(false);
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
+  // The lists of assistants and apps give all loopback addresses this name.
+  const host = asked.scheme === "http" ? "localhost" : asked.host;
   const mistake = () =>
     isAll
       ? ""
@@ -69,10 +70,12 @@ function Choices({ path, asked }: { path: string; asked: Asked }): VNode {
   return (
     <Approval title={texts.consent} label={common.allow} mistakeIn={mistake} work={allow} cancel={cancel}>
       <div>
-        {common.goesTo} <strong>{receiverOf(asked)}</strong>
-      </div>
-      <p>
-        {common.callsItself} <bdi>{asked.name}</bdi>
+        {common.callsItself}{" "}
+        <strong>
+          <bdi>{asked.name}</bdi>
+        </strong>
+        <br />
+        {common.goesTo} <strong>{receiverOf({ scheme: asked.scheme, host })}</strong>
         {asked.publisher !== null && (
           <>
             <br />
@@ -85,8 +88,7 @@ function Choices({ path, asked }: { path: string; asked: Asked }): VNode {
             <small>{texts.anyProgram}</small>
           </>
         )}
-      </p>
-      <Connected address={asked.address} />
+      </div>
       <fieldset class="assistant-choice">
         <legend>{texts.whatMay}</legend>
         <Option
@@ -124,6 +126,7 @@ function Choices({ path, asked }: { path: string; asked: Asked }): VNode {
             setIsAll(false);
           }}
         />
+        {!isAll && <RoomChoice chosen={chosen} onChange={setChosen} />}
         <Option
           name="scope"
           value="all"
@@ -133,8 +136,8 @@ function Choices({ path, asked }: { path: string; asked: Asked }): VNode {
             setIsAll(true);
           }}
         />
-        {!isAll && <RoomChoice chosen={chosen} onChange={setChosen} />}
       </fieldset>
+      <Connected address={asked.address} />
       <small>{texts.warning}</small>
     </Approval>
   );
@@ -150,15 +153,12 @@ function Connected({ address }: { address: string }): VNode {
   }
   return (
     <section class="assistant-earlier" aria-label={texts.connectedAlready}>
-      <p>
-        <strong>{texts.connectedAlready}</strong>
-        <br />
-        {texts.earlierStay}
-      </p>
-      <ul class="assistant-list">
+      <p>{texts.earlierStay}</p>
+      <ul>
         {earlier.map((one) => (
           <li key={one.assistant}>
-            <Description of={one} />
+            <bdi>{one.name}</bdi> · {one.write ? texts.mayWrite : texts.mayRead} ·{" "}
+            {one.all_rooms ? texts.inAll : texts.inRooms(one.rooms.length)}
           </li>
         ))}
       </ul>

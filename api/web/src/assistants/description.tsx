@@ -2,7 +2,7 @@
 
 import type { Assistant } from "@quorate/client";
 import type { VNode } from "preact";
-import { chat, fullTimeOf, titleOf } from "../chat.js";
+import { chat, dayOf, titleOf } from "../chat.js";
 import { assistantTexts } from "./texts.js";
 
 export function Description({ of }: { of: Assistant }): VNode {
@@ -28,7 +28,7 @@ export function Description({ of }: { of: Assistant }): VNode {
           <bdi>{titles.join(", ")}</bdi>
         </details>
       )}
-      <small>{texts.lastUsed(fullTimeOf(of.last_used_at ?? of.created_at))}</small>
+      <small>{texts.lastUsed(dayOf(of.last_used_at ?? of.created_at))}</small>
     </div>
   );
 }

@@ -3,7 +3,9 @@
 import type { Assistant } from "@quorate/client";
 import { Dialog, LoadStatus, useLoaded } from "@quorate/react/internal";
 import type { VNode } from "preact";
-import { chat, runAction, showNotice } from "../chat.js";
+import { useState } from "preact/hooks";
+import { chat, runAction } from "../chat.js";
+import { LinkField } from "../invites/link-field.js";
 import { Description } from "./description.js";
 import { assistantTexts } from "./texts.js";
 
@@ -11,10 +13,10 @@ export function Assistants(): VNode {
   const texts = assistantTexts();
   const loaded = useLoaded(() => chat.quorate.access.assistants());
   const { assistants = [], url } = loaded.value ?? {};
-  const disconnect = async ({ assistant }: Assistant) => {
-    if (await runAction(() => chat.quorate.access.disconnectAssistant(assistant))) {
-      showNotice(texts.disconnected);
-    }
+  const [ended, setEnded] = useState<string>();
+  const disconnect = async ({ assistant, name }: Assistant) => {
+    const isDone = await runAction(() => chat.quorate.access.disconnectAssistant(assistant));
+    setEnded(isDone ? name : undefined);
     loaded.reload();
   };
   return (
@@ -22,17 +24,12 @@ export function Assistants(): VNode {
       {url === undefined ? (
         loaded.value && <p>{texts.isOff}</p>
       ) : (
-        <label>
-          {texts.giveUrl}
-          <input
-            readOnly
-            value={url}
-            onFocus={({ currentTarget }) => {
-              currentTarget.select();
-            }}
-          />
-        </label>
+        <>
+          <p>{texts.giveUrl}</p>
+          <LinkField url={url} label={texts.giveUrl} rows={2} />
+        </>
       )}
+      <p role="status">{ended !== undefined && texts.disconnected(ended)}</p>
       <LoadStatus of={loaded}>{assistants.length === 0 && texts.none}</LoadStatus>
       <ul class="assistant-list">
         {assistants.map((one) => (

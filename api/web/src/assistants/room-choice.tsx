@@ -30,7 +30,7 @@ export function RoomChoice({ chosen, onChange }: Properties): VNode {
     onChange(new Set(chosen.has(name) ? [...chosen].filter((one) => one !== name) : [...chosen, name]));
   };
   return (
-    <>
+    <div class="assistant-room-choice">
       <input
         type="search"
         name="filter"
@@ -87,6 +87,6 @@ export function RoomChoice({ chosen, onChange }: Properties): VNode {
           {texts.chooseNone}
         </button>
       </div>
-    </>
+    </div>
   );
 }

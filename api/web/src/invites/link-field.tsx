@@ -2,8 +2,15 @@ import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { t } from "../texts.js";
 
-/** Shows a link that is shown only once, with a button that copies it. */
-export function LinkField({ url, label, note }: { url: string; label: string; note: string }): VNode {
+interface Properties {
+  url: string;
+  label: string;
+  note?: string;
+  rows?: number;
+}
+
+/** Shows a link, with a button that copies it. */
+export function LinkField({ url, label, note, rows = 5 }: Properties): VNode {
   const field = useRef<HTMLTextAreaElement>(null);
   const [status, setStatus] = useState("");
   const copy = async () => {
@@ -20,7 +27,7 @@ export function LinkField({ url, label, note }: { url: string; label: string; no
       <textarea
         ref={field}
         readOnly
-        rows={5}
+        rows={rows}
         value={url}
         aria-label={label}
         data-autofocus
@@ -28,7 +35,7 @@ export function LinkField({ url, label, note }: { url: string; label: string; no
           currentTarget.select();
         }}
       />
-      <small>{note}</small>
+      {note !== undefined && <small>{note}</small>}
       <div class="qr-choices">
         <small class="saved" role="status">
           {status}

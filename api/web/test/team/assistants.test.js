@@ -145,13 +145,62 @@ test(
     await own.getByRole("button", { name: "Assistants" }).click();
     await own.getByText("In 12 rooms").click();
     await own.getByText("May read, send messages and react").waitFor();
+    await own.getByRole("button", { name: "Copy the link" }).waitFor();
     await checkAppearance(own, "assistants-list");
     await own.getByRole("button", { name: /^Disconnect/ }).click();
+    await own.getByRole("dialog").getByText("“b Tea b boss” is disconnected.").waitFor();
     await own.getByText("No assistant is connected.").waitFor();
     assert.equal((await mcp(access_token)).status, 401);
     assert.deepEqual([...own.problems, ...page.problems], []);
   },
 );
+
+test("the switch says how to set a missing public URL, and Allow is in sight on a laptop", LONG, async (t) => {
+  const cluster = await startCluster({ nodes: 1 });
+  t.after(() => cluster.stop());
+  const [origin] = cluster.urls;
+  await cluster.root.post("/v1/users", { body: { user: "ada", password } });
+  await cluster.root.patch("/v1/users/{user}", { path: { user: "ada" }, body: { role: "admin" } });
+  for (const room of ["design", "expenses", "lobby", "ops"]) {
+    await cluster.root.post("/v1/rooms", { body: { room, kind: "group", members: ["ada"] } });
+  }
+  const proxy = await startPageProxy();
+  t.after(() => proxy.close());
+  proxy.at(origin, []);
+  const browser = await startBrowser();
+  t.after(() => browser.close());
+  const page = await openPage(browser, `${proxy.url}/#/admin/apps`, { viewport: { width: 1280, height: 800 } });
+  await page.getByLabel("User name").fill("ada");
+  await page.locator("[name=password]").fill(password);
+  await page.getByRole("button", { name: "Sign in", exact: true }).click();
+  await page.getByRole("button", { name: "Turn on: Assistants" }).click();
+  await page.getByText(`quorate setting set public-url=${proxy.url}`).waitFor();
+  await checkAppearance(page, "assistants-no-url");
+
+  const set = { "public-url": proxy.url, mcp: "true" };
+  await cluster.root.post("/v1/settings", { body: { set }, withoutKey: true });
+  const redirect_uri = `${proxy.url}/back`;
+  const body = JSON.stringify({ client_name: "Tea", redirect_uris: [redirect_uri] });
+  const headers = { "content-type": "application/json" };
+  const { client_id } = await (await fetch(`${origin}/oauth/register`, { method: "POST", headers, body })).json();
+  const query = { response_type: "code", code_challenge, code_challenge_method: "S256", client_id, redirect_uri };
+  await page.route(`${redirect_uri}*`, (route) => route.fulfill({ body: "the assistant" }));
+  for (const earlier of [0, 1]) {
+    await page.goto(`${proxy.url}/oauth/authorize?${new URLSearchParams(query)}`);
+    await page.getByLabel("ops", { exact: true }).check();
+    await page.getByLabel("Read, send messages and react").check();
+    await eventually(async () => (await page.getByRole("listitem").count()) === earlier);
+    await page.getByText("a program on this device (localhost)").waitFor();
+    await checkAppearance(page, "assistants-consent-laptop");
+    const allow = page.getByRole("button", { name: "Allow" });
+    assert.ok(await allow.evaluate((button) => button.getBoundingClientRect().bottom + window.scrollY <= 800));
+    await allow.click();
+    await page.waitForURL(`${redirect_uri}*`);
+    const code = new URL(page.url()).searchParams.get("code");
+    const form = new URLSearchParams({ grant_type: "authorization_code", code, code_verifier, ...query });
+    assert.ok((await fetch(`${origin}/oauth/token`, { method: "POST", body: form })).ok);
+  }
+});
 
 test("each step works at another node without the leader, and the token works only at /mcp", LONG, async (t) => {
   const { cluster, origin, ask, session, turn, register, query, redeem, mcp } = await start(t, 3);
