@@ -37,6 +37,7 @@ describe("buttons", LONG, () => {
     await message.getByRole("combobox", { name: "Deploy to" }).selectOption("Production");
     await button("Send the choice for Deploy to").click();
     await says("status", "“Production” was sent.");
+    await message.locator("bdi", { hasText: "Deploy to" }).waitFor();
     await eventually(() => presses.length >= 2);
     assert.deepEqual(presses, ["ben later", "ben to live"]);
     const size = page.viewportSize();
@@ -63,5 +64,17 @@ describe("buttons", LONG, () => {
     assert.equal(await button("Discard the build").getAttribute("aria-disabled"), "true");
     await room.redact(1);
     await page.locator(".qr-message-buttons").waitFor({ state: "detached" });
+  });
+
+  test("a message with buttons names its sender, and a preview says how to press them", async (t) => {
+    const [bot, cy] = [await fixture.newUser(t, "asker"), await fixture.newUser(t, "cy")];
+    const room = await bot.create({ room: "lobby", kind: "public" });
+    await room.send("Good morning.");
+    await room.send({ text: "Deploy version 8?", buttons: BUTTONS });
+    const visitor = await fixture.open(t, cy, "#/room/lobby");
+    await visitor.getByText("Join the room to press these buttons.").waitFor();
+    await checkAppearance(visitor, "buttons-preview");
+    const page = await fixture.open(t, bot, "#/room/lobby");
+    await page.locator(".qr-message", { hasText: "version 8" }).locator("header").waitFor();
   });
 });

@@ -118,6 +118,7 @@ function Choice({ button, isDisabled, press }: ChoiceProps): ReactNode {
   }
   return (
     <span>
+      <bdi aria-hidden>{label}</bdi>
       <select
         aria-label={label}
         value={option?.id ?? ""}
@@ -125,7 +126,7 @@ function Choice({ button, isDisabled, press }: ChoiceProps): ReactNode {
           setChosen(currentTarget.value);
         }}
       >
-        <option value="">{label}</option>
+        <option value="">{own.choose}</option>
         {options.map(({ id, label }) => (
           <option key={id} value={id}>
             {withoutOverrides(label)}

@@ -1,9 +1,10 @@
-// The texts of a message's buttons. They load with those.
+// The texts of a message's buttons.
 
 import { useUi } from "../context/ui.js";
 
 const en = {
   buttons: "Buttons of the message",
+  choose: "Choose…",
   send: "Send",
   sendChoice: (list: string) => `Send the choice for ${list}`,
   chooseFirst: "Choose an option first.",
@@ -14,10 +15,12 @@ const en = {
   changed: "The message has just changed. Read it again.",
   authorGone: "The author of the message has left.",
   readOnly: "Only those who may write here can press these buttons.",
+  joinFirst: "Join the room to press these buttons.",
 };
 
 const zh: typeof en = {
   buttons: "消息的按钮",
+  choose: "请选择…",
   send: "发送",
   sendChoice: (list) => `发送“${list}”的选项`,
   chooseFirst: "请先选择一项。",
@@ -28,6 +31,7 @@ const zh: typeof en = {
   changed: "消息刚刚已更改，请重新阅读。",
   authorGone: "消息的作者已离开。",
   readOnly: "只有可以在此发言的人才能使用这些按钮。",
+  joinFirst: "加入聊天室后即可使用这些按钮。",
 };
 
 export const useOwnTexts = (): typeof en => (useUi().language.startsWith("zh") ? zh : en);

@@ -36,6 +36,7 @@ export function rowsOf(messages: readonly RoomMessage[], me: number, readTo?: nu
       before !== undefined
       && !isNewDay
       && !isFirstNew
+      && !(message.state === "sent" && message.buttons?.length)
       && before.senderId === senderId
       && assistantOf(before.message) === assistantOf(message)
       && (before.message.kind === "system") === (message.kind === "system")

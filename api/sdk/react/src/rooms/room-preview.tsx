@@ -1,5 +1,6 @@
 import type { Message } from "@quorate/client";
 import { type ReactNode, useEffect, useRef, useState } from "react";
+import { useOwnTexts } from "../buttons/texts.js";
 import { useChat } from "../context/hooks.js";
 import { useUi } from "../context/ui.js";
 import { MessageCard } from "../messages/message-card.js";
@@ -33,6 +34,7 @@ export function RoomPreview({ room, at }: RoomPreviewProps): ReactNode {
 
 function Pages({ room, at }: RoomPreviewProps): ReactNode {
   const { chat, t } = useUi();
+  const { joinFirst } = useOwnTexts();
   const area = useRef<HTMLDivElement>(null);
   const [start, setStart] = useState<Start>({ around: at });
   const loaded = useLoaded(async () => {
@@ -83,6 +85,7 @@ function Pages({ room, at }: RoomPreviewProps): ReactNode {
                 </button>
               )}
               <MessageCard message={message} />
+              {Boolean(message.buttons?.length) && <p className="qr-hint">{joinFirst}</p>}
             </li>
           );
         })}
