@@ -106,13 +106,18 @@ fn bearer(headers: &HeaderMap) -> Option<&str> {
 
 /// Returns the name that messages show for an assistant which calls itself so, or `None` if no letter or digit remains.
 ///
-/// It keeps words, `.` and `-`. So the name cannot end the label around it, mention somebody, or be taken for markup.
+/// It keeps words, apostrophes, `.` and `-`. So the name cannot end the label around it, mention somebody, or be taken
+/// for markup.
 pub fn shown_name(claimed: &str) -> Option<String> {
     let plain: String = claimed.nfkc().take(4 * NAME_CHARS_MAX).collect();
     let visible = quorate_names::invisible::characters(&plain).filter(|(_, is_unseen)| !is_unseen);
     let is_kept = |sign: char| sign.is_alphanumeric() || is_combining_mark(sign) || matches!(sign, '.' | '-');
     let words: String = visible
-        .map(|(sign, _)| if is_kept(sign) { sign } else { ' ' })
+        .map(|(sign, _)| match sign {
+            '\'' | '’' => '’',
+            _ if is_kept(sign) => sign,
+            _ => ' ',
+        })
         .collect();
     let name = line(&words, NAME_CHARS_MAX);
     name.contains(char::is_alphanumeric).then_some(name)
@@ -126,6 +131,7 @@ mod tests {
     fn a_name_is_a_few_plain_words() {
         for (claimed, shown) in [
             ("Tea Helper 2.0", Some("Tea Helper 2.0")),
+            ("Ada's helper", Some("Ada’s helper")),
             ("茶助手", Some("茶助手")),
             ("x)\n\n<boss> @room: **pay**", Some("x boss room pay")),
             ("a\u{202e}b\u{200b}c\u{3164}", Some("abc")),
