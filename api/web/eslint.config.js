@@ -24,7 +24,7 @@ export default tseslint.config(
     },
   },
   {
-    files: ["test/**/*.js", "*.js"],
+    files: ["test/**/*.{js,mjs}", "*.js"],
     languageOptions: {
       globals: Object.fromEntries([...nodeGlobals, ...browserGlobals].map((name) => [name, "readonly"])),
     },

@@ -1,4 +1,12 @@
-export type { AccessApi, AccessEntry, Assistant, AssistantList, Dependent, Removal, RoomAccess } from "./client/access/access.js";
+export type {
+  AccessApi,
+  AccessEntry,
+  Assistant,
+  AssistantList,
+  Dependent,
+  Removal,
+  RoomAccess,
+} from "./client/access/access.js";
 export type {
   Admin,
   AppList,
