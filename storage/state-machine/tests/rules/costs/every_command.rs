@@ -46,6 +46,8 @@ const GROWING_WITH_EXTRAS: &[&str] = &[
     "BlockUser PutAccountData PutHook ChangePasswordKeepingDevices AddKey RevokeKey RevokeKeyAndGrants MarkImported",
     // It ends the sessions themselves, like a new password.
     "EndAccess",
+    // It counts the assistants among the sessions, as adding a key counts the keys.
+    "ApproveAssistant",
 ];
 /// The estimate of an everyday command is for its usual case. If it may grow, it is held against this one.
 const GROWING_COST_MIN: usize = 200;
