@@ -236,6 +236,8 @@ class Quorate(_Facade[AsyncQuorate]):
     accept_invite_link = _call(AsyncQuorate.accept_invite_link)
     access = _iterator(AsyncQuorate.access)
     end_access = _call(AsyncQuorate.end_access)
+    assistants = _call(AsyncQuorate.assistants)
+    disconnect_assistant = _call(AsyncQuorate.disconnect_assistant)
     end_all_access = _call(AsyncQuorate.end_all_access)
     dependents = _iterator(AsyncQuorate.dependents)
     take_over = _call(AsyncQuorate.take_over)

@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 
 import httpx
 
+from ._concurrency.runtime import background_context
 from ._http.connections import NETWORK_ERRORS
 from ._nodes import Node, Nodes, checked_url
 
@@ -67,7 +68,8 @@ class Following:
             # The timer must not keep a dropped client alive.
             wake = weakref.WeakMethod(self._wake)
             self._due_at = at
-            self._timer = asyncio.get_running_loop().call_later(at - monotonic(), lambda: (it := wake()) and it())
+            loop, context = asyncio.get_running_loop(), background_context()
+            self._timer = loop.call_later(at - monotonic(), lambda: (it := wake()) and it(), context=context)
 
     def _wake(self) -> None:
         due_at, self._due_at = self._due_at, math.inf

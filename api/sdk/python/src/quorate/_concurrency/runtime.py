@@ -10,7 +10,7 @@ from _queue import Empty, SimpleQueue
 from collections import deque
 from collections.abc import Callable
 from contextlib import closing
-from contextvars import ContextVar
+from contextvars import Context, ContextVar
 from importlib import import_module
 from typing import Any, Generic, Protocol, TypeVar
 
@@ -105,3 +105,10 @@ def current_runtime() -> Threads:
 
 callers_runtime: ContextVar[Threads | None] = ContextVar("callers_runtime", default=None)
 """In a task of the blocking client, the runtime of the code that waits for the task."""
+
+
+def background_context() -> Context:
+    """Returns a context for work that outlasts a call. The caller's own variables could keep a dropped client alive."""
+    context = Context()
+    context.run(callers_runtime.set, callers_runtime.get())
+    return context

@@ -1,7 +1,6 @@
 """Gets, prolongs and replaces a session with the JSON Web Tokens of the caller's `get_jwt`."""
 
 import asyncio
-import contextvars
 import inspect
 import math
 import random
@@ -12,7 +11,7 @@ from contextlib import suppress
 from time import monotonic
 
 from .._api import Api
-from .._concurrency.runtime import callers_runtime
+from .._concurrency.runtime import background_context
 from .._concurrency.threads import call_back
 from .._errors import QuorateError, amended, is_temporary, refusal
 from .._transport import log
@@ -178,9 +177,8 @@ class RenewingCaller(Caller):
         if self._timer:
             self._timer.cancel()
         if self._has_session and not self._is_stopped and self._prolong_at < self._ends_at:
-            # The timer must not keep a dropped client alive, also not through the context of a web request.
-            context = contextvars.Context()
-            context.run(callers_runtime.set, callers_runtime.get())
+            # The timer must not keep a dropped client alive.
+            context = background_context()
             self._timer = asyncio.get_running_loop().call_later(
                 self._prolong_at - monotonic(), _wake, weakref.ref(self), context=context
             )
