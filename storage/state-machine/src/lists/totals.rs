@@ -272,7 +272,7 @@ pub const OTHER_BOUNDS: &[(&str, &str)] = &[
     (
         "TooManyBlocked TooManyCalls TooManyCopies TooManyDevices TooManyEdits TooManyGuesses TooManyIdentities \
          TooManyKeys TooManyNames TooManyOwnHooks TooManyPasskeys TooManyPushers TooManyReservations TooManyScheduled \
-         TooManySignatures TooManyToday DirectoryFull TooManyOwnEmoji TooManyEmojiNames",
+         TooManySignatures TooManyToday DirectoryFull TooManyOwnEmoji TooManyEmojiNames TooManyAssistants",
         "each caller has their own",
     ),
     (
