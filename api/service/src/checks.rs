@@ -12,15 +12,11 @@ use http::Method;
 use prometheus::{IntCounterVec, Opts, Registry};
 use quorate_client::wire::{CheckAnswer, CheckEvent, CheckRequest, CheckedMessage};
 use quorate_state_machine::chat::edits::UpdateMessage;
-use quorate_state_machine::chat::messages::buttons::SendButtons;
-use quorate_state_machine::chat::messages::forwards::ForwardMessage;
-use quorate_state_machine::chat::messages::import::ImportMessages;
 use quorate_state_machine::chat::previews::LinkPreview;
-use quorate_state_machine::chat::streaming::StartStreaming;
 use quorate_state_machine::engine::command::Patch;
 use quorate_state_machine::matrix::{PlanTextChecks, TextPlace};
 use quorate_state_machine::moderation::checks::{CheckPlan, OnFailure, PlanChecks, PutCheck};
-use quorate_state_machine::{Caller, Command, EditMessage, Envelope, Topic, fields};
+use quorate_state_machine::{Caller, Command, EditMessage, Envelope, SendMessages, Topic, fields};
 use serde_json::value::RawValue;
 use tokio::sync::watch;
 
@@ -83,16 +79,11 @@ impl Checks {
 }
 
 fn is_message(command: &Command) -> bool {
-    matches!(
-        command,
-        Command::SendMessages(_)
-            | Command::StartStreaming(_)
-            | Command::ImportMessages(_)
-            | Command::ForwardMessage(_)
-            | Command::SendButtons(_)
-            | Command::EditMessage(_)
-            | Command::UpdateMessage(_)
-    ) || matches!(command, Command::SendEvent(event) if event.text.is_some())
+    match command {
+        Command::EditMessage(_) | Command::UpdateMessage(_) => true,
+        Command::SendEvent(event) => event.text.is_some(),
+        other => other.as_send().is_some(),
+    }
 }
 
 /// Asks each check in turn. Returns the first refusal, and otherwise leaves the accepted texts in the command.
@@ -190,38 +181,27 @@ async fn plan(
     path_and_query: &str,
 ) -> Result<Option<CheckPlan>, Error> {
     let mut question = PlanChecks::default();
-    (question.room, question.client_ids) = match &envelope.command {
-        Command::SendMessages(send)
-        | Command::StartStreaming(StartStreaming { send, .. })
-        | Command::SendButtons(SendButtons { send, .. })
-        | Command::ImportMessages(ImportMessages { send, .. })
-        | Command::ForwardMessage(ForwardMessage { send, .. }) => (
-            send.room.clone(),
-            send.messages.iter().map(|it| it.client_id.clone()).collect(),
-        ),
-        Command::EditMessage(EditMessage { room, seq, .. })
-        | Command::UpdateMessage(UpdateMessage { room, seq, .. }) => {
-            question.edited = Some(*seq);
-            (room.clone(), Vec::new())
+    match &envelope.command {
+        Command::EditMessage(EditMessage { room, seq, .. }) => {
+            (question.room, question.edited) = (room.clone(), Some(*seq))
+        }
+        Command::UpdateMessage(UpdateMessage { room, seq, files, .. }) => {
+            (question.room, question.edited) = (room.clone(), Some(*seq));
+            question.files = files.clone().unwrap_or_default();
         }
         Command::SendEvent(event) => {
             question.event = Some(event.clone());
-            Default::default()
+            question.files = event.named_file().into_iter().collect();
         }
-        _ => return Ok(None),
-    };
-    question.files = match &envelope.command {
-        Command::SendMessages(send)
-        | Command::StartStreaming(StartStreaming { send, .. })
-        | Command::SendButtons(SendButtons { send, .. })
-        | Command::ImportMessages(ImportMessages { send, .. })
-        | Command::ForwardMessage(ForwardMessage { send, .. }) => {
-            send.messages.iter().flat_map(|it| it.files.0.clone()).collect()
+        other => {
+            let Some(SendMessages { room, messages, .. }) = other.as_send() else {
+                return Ok(None);
+            };
+            question.room.clone_from(room);
+            question.client_ids = messages.iter().map(|it| it.client_id.clone()).collect();
+            question.files = messages.iter().flat_map(|it| it.files.0.clone()).collect();
         }
-        Command::UpdateMessage(edit) => edit.files.clone().unwrap_or_default(),
-        Command::SendEvent(event) => event.named_file().into_iter().collect(),
-        _ => Vec::new(),
-    };
+    }
     if let Command::ForwardMessage(forward) = &envelope.command {
         question.original = Some(forward.original.clone());
     }
@@ -242,29 +222,6 @@ async fn plan(
 fn describe<'a>(command: &'a mut Command, plan: &CheckPlan) -> (CheckRequest, Vec<&'a mut String>) {
     let (mut request, mut texts) = (CheckRequest::default(), Vec::new());
     match command {
-        Command::SendMessages(send)
-        | Command::StartStreaming(StartStreaming { send, .. })
-        | Command::SendButtons(SendButtons { send, .. })
-        | Command::ImportMessages(ImportMessages { send, .. })
-        | Command::ForwardMessage(ForwardMessage { send, .. }) => {
-            request.room.clone_from(&send.room);
-            let mut repeated = plan.repeated.iter().peekable();
-            for (index, message) in send.messages.iter_mut().enumerate() {
-                if let Some((_, stored)) = repeated.next_if(|(at, _)| *at == index) {
-                    message.text = stored.clone().unwrap_or_default();
-                    continue;
-                }
-                let mut shown = CheckedMessage::default();
-                (shown.text, shown.kind) = (message.text.clone(), message.kind.clone());
-                shown.attributes = message
-                    .attributes
-                    .clone()
-                    .and_then(|text| RawValue::from_string(text).ok());
-                shown.files = message.files.0.iter().map(ToString::to_string).collect();
-                request.messages.push(shown);
-                texts.push(&mut message.text);
-            }
-        }
         Command::EditMessage(edit) => {
             let mut shown = CheckedMessage::default();
             (shown.text, shown.seq) = (edit.text.clone(), Some(edit.seq.0));
@@ -288,7 +245,28 @@ fn describe<'a>(command: &'a mut Command, plan: &CheckPlan) -> (CheckRequest, Ve
             (request.room, request.messages) = (plan.room.clone(), vec![shown]);
             texts.extend(&mut event.text);
         }
-        _ => {}
+        other => {
+            let Some(send) = other.as_send_mut() else {
+                return (request, texts);
+            };
+            request.room.clone_from(&send.room);
+            let mut repeated = plan.repeated.iter().peekable();
+            for (index, message) in send.messages.iter_mut().enumerate() {
+                if let Some((_, stored)) = repeated.next_if(|(at, _)| *at == index) {
+                    message.text = stored.clone().unwrap_or_default();
+                    continue;
+                }
+                let mut shown = CheckedMessage::default();
+                (shown.text, shown.kind) = (message.text.clone(), message.kind.clone());
+                shown.attributes = message
+                    .attributes
+                    .clone()
+                    .and_then(|text| RawValue::from_string(text).ok());
+                shown.files = message.files.0.iter().map(ToString::to_string).collect();
+                request.messages.push(shown);
+                texts.push(&mut message.text);
+            }
+        }
     }
     (request, texts)
 }

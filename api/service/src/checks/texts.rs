@@ -195,11 +195,9 @@ mod tests {
         "SendMessages EditMessage UpdateMessage StartStreaming SendEvent IfUnencrypted React CreateUser SignUp",
         "SignUpWithLink UpdateUser UpdateUserFlags CreateRoom CreateUnlistedRoom UpdateRoom SetListed UpdatePosting",
         "HideHistory CreateRoomWithRights SetMembersMay CreateMatrixRoom PutAlias BanUser ForwardMessage AddEmoji",
-        "ImportMessages",
-        "SendButtons",
+        "ImportMessages SendButtons",
         // Others get their texts only with a message or a preview that checks have seen.
-        "PressButton",
-        "AddFile FinishUpload AddIncoming Checkpoint PutScheduled SendScheduled StoreLinkPreview PutReminder",
+        "AddFile FinishUpload AddIncoming Checkpoint PutScheduled SendScheduled StoreLinkPreview PutReminder PressButton",
         // Their texts come from admins, services, bridges or issuers, which are exempt.
         "Transact PutRecord PutInstance PutUserGroup SuspendUser Undelete PutCheck PutAppService PutBridge",
         "AddServiceUser PublishBridgedRoom PutPushApp BlockApp SignInAs SignInWithIssuer SignInWithLogin LinkIdentity",
@@ -227,8 +225,7 @@ mod tests {
         "FreeFileSpace SetUndo ExpireDeletions ScheduleBackups UnscheduleBackups ClaimBackups NoteAccounts",
         "WaiveAccounts UpdateStrictPolicy PruneOwners ClaimCalls SetLinkPreviews RemoveLinkPreview MarkImported",
         "EndLogins PutRoomLevel SetInvitePolicy RevokeInviteLink AcceptInviteLink ArchiveRoom MarkUnread OpenNotes",
-        "RestoreForward OpenGroupChat DisconnectAssistant",
-        "SetMailAccess ReportMail ResumeMail DeleteEmoji UpdateTeam",
+        "RestoreForward OpenGroupChat DisconnectAssistant SetMailAccess ReportMail ResumeMail DeleteEmoji UpdateTeam",
         "CancelScheduled SetMailServer AdvanceMail ConfirmAddress RequestReset WantDigests Unsubscribe",
         "NoteAccessToken ChangePasswordKeepingDevices Approve ReserveUpload ConfirmTime ContinueWork ExpireTimers",
         "FinishDeletion PruneRows ChangeSettings UpdateWholePolicy DismissAdvice EraseMe WithdrawErasureRequest",

@@ -73,13 +73,8 @@ fn source_of(envelope: &Envelope) -> Source {
 
 fn room_of(command: &Command) -> Option<u64> {
     let room = match command {
-        Command::SendMessages(it) => it.room.as_str(),
-        Command::StartStreaming(it) => it.send.room.as_str(),
-        Command::ForwardMessage(it) => it.send.room.as_str(),
-        Command::SendButtons(it) => it.send.room.as_str(),
-        Command::ImportMessages(it) => it.send.room.as_str(),
         Command::IfUnencrypted(it) => it.room(),
-        _ => return None,
+        other => &other.as_send()?.room,
     };
     Some(xxh3_64(room.as_bytes()))
 }
@@ -93,12 +88,7 @@ fn is_urgent(envelope: &Envelope, rows: u32) -> bool {
         | Command::ReleaseLock(_)
         | Command::AbandonLock(_)
         | Command::DropWaiters(_) => true,
-        Command::SendMessages(_)
-        | Command::StartStreaming(_)
-        | Command::ForwardMessage(_)
-        | Command::SendButtons(_)
-        | Command::ImportMessages(_)
-        | Command::IfUnencrypted(_) => false,
+        _ if room_of(&envelope.command).is_some() => false,
         // The nodes write as root, for example to sign a user in. That must not wait for root's import.
         Command::CreateSession(_)
         | Command::OpenSession(_)

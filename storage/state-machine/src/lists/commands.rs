@@ -610,7 +610,32 @@ commands! {
     DisconnectAssistant -> Deleted, keyed;
 }
 
+/// Lists the commands that store new messages, once for both kinds of reference.
+macro_rules! send_of {
+    ($command:expr) => {
+        match $command {
+            Command::SendMessages(send)
+            | Command::StartStreaming(StartStreaming { send, .. })
+            | Command::SendButtons(SendButtons { send, .. })
+            | Command::ImportMessages(ImportMessages { send, .. })
+            | Command::ForwardMessage(ForwardMessage { send, .. }) => Some(send),
+            _ => None,
+        }
+    };
+}
+
 impl Command {
+    /// Returns the send that this command is or extends. It does not look into [`IfUnencrypted`] or a transaction.
+    #[doc(hidden)]
+    pub fn as_send(&self) -> Option<&SendMessages> {
+        send_of!(self)
+    }
+
+    #[doc(hidden)]
+    pub fn as_send_mut(&mut self) -> Option<&mut SendMessages> {
+        send_of!(self)
+    }
+
     /// Returns a detail for the audit that only the state knows.
     pub(crate) fn audit_subject<V: View>(&self, read: &Reader<'_, V>) -> Result<Option<AuditDetail>, Fatal> {
         match self {

@@ -145,8 +145,8 @@ pub struct Message {
     /// Whether a streaming message ended because nothing was appended for a minute.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
-    /// The name of the assistant that wrote the message for its sender. Only the server sets this field. The assistant
-    /// chose the name, so show it beside the sender's, and never in its place.
+    /// The name of the assistant that wrote the message for its sender. Only the server and imports set this field.
+    /// The assistant chose the name, so show it beside the sender's, and never in its place.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub assistant: Option<String>,
     /// Whether the message shows another one, which `GET /v1/rooms/{room}/messages/{seq}/forwarded` returns.
