@@ -113,7 +113,10 @@ async function verify(other, sendRequest) {
   await eventually(() => verifiers.every((verifier) => verifier.getShowSasCallbacks()), "the emoji");
   const shown = verifiers.map((verifier) => verifier.getShowSasCallbacks());
   assert.deepEqual(shown[0].sas.emoji, shown[1].sas.emoji);
-  await Promise.all([...shown.map((dialog) => dialog.confirm()), done]);
+  await Promise.all(shown.map((dialog) => dialog.confirm()));
+  // The SDK refers to the requests only weakly. If only `done` were awaited, they could be collected before it resolves.
+  await eventually(() => [sent, received].every(({ phase }) => phase === VerificationPhase.Done), "the verification");
+  await done;
 }
 
 test("two users type, read, edit, react, reply in a thread and redact", async (t) => {
