@@ -157,6 +157,11 @@ impl ClientEvent {
         Ok(Self::bare(event, room_id)?.with_membership(membership))
     }
 
+    /// Returns whether both events set the same state.
+    pub(crate) fn has_state_of(&self, other: &Event) -> bool {
+        self.kind == other.kind && self.state_key == other.state_key
+    }
+
     fn with_membership(mut self, membership: Option<String>) -> Self {
         self.unsigned.membership = membership;
         self

@@ -19,7 +19,7 @@ use serde::Serialize;
 
 use self::long_poll::LongPoll;
 use self::response::{Query, SyncResponse};
-use self::room::RoomSection;
+use self::room::{RoomSection, StateForm};
 use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 use crate::events::{ClientEvent, PlainEvent};
@@ -93,6 +93,7 @@ async fn wait(
     filter: &Filter,
     full_state: bool,
 ) -> Result<SyncResponse, Error> {
+    let state_form = StateForm::wanted_by(call)?;
     let is_behind = full_state || since.as_ref().is_some_and(|token| token.received.is_some());
     loop {
         let changes = poll.next(since.as_ref(), is_behind).await?;
@@ -113,6 +114,7 @@ async fn wait(
             changes: &changes,
             filter,
             full_state,
+            state_form,
             events_max: call.events_max,
         };
         let mut built = None;

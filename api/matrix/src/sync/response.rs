@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::devices::{self, Keys, MESSAGES_MAX, ToDeviceEvent};
 use super::long_poll::Changes;
-use super::room::{Events, RoomReader, RoomSection};
+use super::room::{Events, RoomReader, RoomSection, StateForm};
 use super::{account_data, presence};
 use crate::events::{ClientEvent, PlainEvent, StrippedEvent};
 use crate::filter::Filter;
@@ -38,6 +38,7 @@ pub(super) struct Query<'a> {
     pub(super) changes: &'a Changes,
     pub(super) filter: &'a Filter,
     pub(super) full_state: bool,
+    pub(super) state_form: StateForm,
     pub(super) events_max: usize,
 }
 
@@ -125,7 +126,8 @@ pub(super) fn build(
         if !is_long {
             return Ok(None);
         }
-        rooms.extend(state.joined_rooms()?);
+        // Counts may have changed, and hidden invitations may show again.
+        rooms.extend(state.recent_rooms(usize::MAX)?.into_iter().map(|(_, room)| room));
     }
     let counter = Counter::new(state, query.count_cache, is_long)?;
     let (ignored, mut has_new_direct_room, mut size) = (counter.ignored(), false, Size::default());
@@ -161,7 +163,7 @@ pub(super) fn build(
                 .rooms
                 .join
                 .extend(reader.joined()?.map(|section| (id, size.count(section)))),
-            Membership::Invite if is_new || is_complete || own.returned >= Some(start) => {
+            Membership::Invite if is_new || is_complete || has_new_ignored || own.returned >= Some(start) => {
                 let events = state.invite_state(room, &own)?;
                 if events.last().is_some_and(|invitation| !ignored.has(&invitation.sender)) {
                     let events = StrippedEvent::all(events)?;

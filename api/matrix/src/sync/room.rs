@@ -1,14 +1,16 @@
-//! One room's part of a sync: its last events, the state before them, and what is not in the timeline.
+//! One room's part of a sync: its last events, the state before or after them, and what is not in the timeline.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, MEMBER, NAME};
 use quorate_state_machine::matrix::{Event, EventId, OwnMembership, Point, RoomView, Snapshot, StateScope};
 use quorate_state_machine::{Fatal, Revision, RoomId};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
 use super::response::Query;
+use crate::call::Call;
+use crate::error::Error;
 use crate::events::{ClientEvent, Ignored, PlainEvent, content_of, members_of_senders, state_text};
 use crate::push::counts::Counter;
 use crate::tokens::{PageToken, member_mark};
@@ -29,10 +31,55 @@ impl<T> Default for Events<T> {
     }
 }
 
+/// Which state a client wants with each timeline.
+#[derive(Clone, Copy, Default, PartialEq)]
+pub(super) enum StateForm {
+    /// The state before the timeline. The client adds the timeline's state events itself.
+    #[default]
+    Before,
+    /// The state after the timeline. The client takes no state from the timeline.
+    After,
+    /// The same under the names of MSC4222, which matrix-js-sdk uses.
+    UnstableAfter,
+}
+
+impl StateForm {
+    pub(super) fn wanted_by(call: &Call<'_>) -> Result<Self, Error> {
+        let (stable, unstable) = (
+            call.parsed("use_state_after")?,
+            call.parsed("org.matrix.msc4222.use_state_after")?,
+        );
+        Ok(match (stable, unstable) {
+            (Some(true), _) => Self::After,
+            (_, Some(true)) => Self::UnstableAfter,
+            _ => Self::Before,
+        })
+    }
+}
+
+/// It is sent even if it is empty, because its name tells the client whether to take state from the timeline.
+#[derive(Default)]
+struct State {
+    form: StateForm,
+    events: Vec<ClientEvent>,
+}
+
+impl Serialize for State {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let name = match self.form {
+            StateForm::Before => "state",
+            StateForm::After => "state_after",
+            StateForm::UnstableAfter => "org.matrix.msc4222.state_after",
+        };
+        serializer.collect_map([(name, BTreeMap::from([("events", &self.events)]))])
+    }
+}
+
 #[derive(Default, Serialize)]
 pub(super) struct RoomSection {
     pub(super) timeline: Timeline,
-    state: Events<ClientEvent>,
+    #[serde(flatten)]
+    state: State,
     pub(super) account_data: Events<PlainEvent>,
     pub(super) ephemeral: Events<PlainEvent>,
     /// The marks of the member events that were loaded lazily.
@@ -146,15 +193,17 @@ impl RoomReader<'_> {
             .map(|room| self.section(room, end, Vec::new()))
             .transpose()?
             .unwrap_or_default();
+        section.state.form = self.query.state_form;
         if room.is_none_or(|room| !room.is_in_stay(self.own.event)) {
             let event = self.state.own_member_event(self.room, &self.own)?;
             let is_shown = self.query.filter.room.timeline.wants(&event);
-            let list = if is_shown {
-                &mut section.timeline.events
-            } else {
-                &mut section.state.events
-            };
-            list.push(ClientEvent::own_member(event, None)?);
+            if !is_shown || self.query.state_form != StateForm::Before {
+                section.state.events.retain(|earlier| !earlier.has_state_of(&event));
+                section.state.events.push(ClientEvent::own_member(event.clone(), None)?);
+            }
+            if is_shown {
+                section.timeline.events.push(ClientEvent::own_member(event, None)?);
+            }
             section.timeline.prev_batch.get_or_insert(PageToken(self.own.event));
         }
         Ok(section)
@@ -182,7 +231,10 @@ impl RoomReader<'_> {
         };
         page.events.reverse();
         let start = page.events.first().map_or(end, |first| first.id.point);
-        let mut state = self.state_before(room, &page.events, start..end, heroes)?;
+        let mut state = match self.query.state_form {
+            StateForm::Before => self.state_before(room, &page.events, start..end, heroes)?,
+            StateForm::After | StateForm::UnstableAfter => self.state_after(room, &page.events, end, heroes)?,
+        };
         state.retain(|event| filter.state.wants(event) && filter.state.wants_room(self.id));
         let mut section = RoomSection::default();
         if filter.state.lazy_load_members && !state.is_empty() && self.state.tokens_may_list_members()? {
@@ -196,7 +248,10 @@ impl RoomReader<'_> {
                 .map(member_mark)
                 .collect();
         }
-        section.state.events = ClientEvent::all(room, state, None)?;
+        section.state = State {
+            form: self.query.state_form,
+            events: ClientEvent::all(room, state, None)?,
+        };
         section.timeline = Timeline {
             events: ClientEvent::all(room, page.events, None)?,
             // A client that rejoins must drop the timeline that it has.
@@ -220,15 +275,7 @@ impl RoomReader<'_> {
         span: std::ops::Range<Point>,
         heroes: Vec<Event>,
     ) -> Result<Vec<Event>, Fatal> {
-        let (is_complete, is_lazy) = (
-            self.is_new() || self.query.full_state,
-            self.query.filter.room.state.lazy_load_members,
-        );
-        let (scope, from) = match (is_complete, is_lazy) {
-            (true, false) => (StateScope::All, Point::START),
-            (true, true) => (StateScope::WithoutMembers, Point::START),
-            (false, _) => (StateScope::ChangedFrom(self.query.start()), self.query.start()),
-        };
+        let (scope, from) = self.state_scope();
         let in_timeline: BTreeSet<Point> = timeline.iter().map(|event| event.id.point).collect();
         let mut state = BTreeMap::new();
         let mut add = |event: Event| {
@@ -250,19 +297,61 @@ impl RoomReader<'_> {
                 }
             }
         }
-        if is_lazy {
-            let own = is_complete
-                .then(|| room.member_event(self.state.me(), span.start))
-                .transpose()?
-                .flatten();
-            let heroes = heroes.into_iter().filter(|hero| hero.id.point < span.start);
-            members_of_senders(room, timeline, span.start)?
-                .into_iter()
-                .chain(own)
-                .chain(heroes)
-                .for_each(add);
-        }
+        self.lazy_members(room, timeline, span.start, heroes)?
+            .into_iter()
+            .for_each(add);
         Ok(state.into_values().collect())
+    }
+
+    /// Returns the state that the client lacks at `end`, also those events that the timeline has.
+    fn state_after(
+        &self,
+        room: &RoomView<'_>,
+        timeline: &[Event],
+        end: Point,
+        heroes: Vec<Event>,
+    ) -> Result<Vec<Event>, Fatal> {
+        let (scope, _) = self.state_scope();
+        let mut state = room.state(scope, end)?;
+        if scope == StateScope::WithoutMembers {
+            let changed = timeline.iter().filter(|event| event.kind == MEMBER);
+            for user in BTreeSet::from_iter(changed.filter_map(|event| event.state_key.as_deref())) {
+                state.extend(room.state_event(MEMBER, user, end)?);
+            }
+        }
+        state.extend(self.lazy_members(room, timeline, end, heroes)?);
+        state.sort_by_key(|event| event.id.point);
+        state.dedup_by_key(|event| event.id.point);
+        Ok(state)
+    }
+
+    /// Returns the part of the state that the client lacks, and the point of its oldest possible event.
+    fn state_scope(&self) -> (StateScope, Point) {
+        let is_lazy = self.query.filter.room.state.lazy_load_members;
+        match (self.is_new() || self.query.full_state, is_lazy) {
+            (true, false) => (StateScope::All, Point::START),
+            (true, true) => (StateScope::WithoutMembers, Point::START),
+            (false, _) => (StateScope::ChangedFrom(self.query.start()), self.query.start()),
+        }
+    }
+
+    /// Returns the member events, as they were before the point, that a client needs if it loads members lazily.
+    fn lazy_members(
+        &self,
+        room: &RoomView<'_>,
+        timeline: &[Event],
+        before: Point,
+        heroes: Vec<Event>,
+    ) -> Result<Vec<Event>, Fatal> {
+        if !self.query.filter.room.state.lazy_load_members {
+            return Ok(Vec::new());
+        }
+        let mut members = members_of_senders(room, timeline, before)?;
+        if self.is_new() || self.query.full_state {
+            members.extend(room.member_event(self.state.me(), before)?);
+        }
+        members.extend(heroes.into_iter().filter(|hero| hero.id.point < before));
+        Ok(members)
     }
 
     /// Returns the room's summary, and the member events of its heroes.
