@@ -95,10 +95,9 @@ for (const name of (await readdir(at("public"))).sort()) {
 }
 const parts = [...files.keys()].sort();
 
-// Only readers of Chinese load its texts.
 const loadedLater = Object.entries(script.outputs)
   .flatMap(([path, { entryPoint }]) => (entryPoint ? basename(path) : []))
-  .filter((name) => name !== script.name && !name.startsWith("texts-zh-"));
+  .filter((name) => name !== script.name);
 const html = (await readFile(at("src/index.html"), "utf8"))
   .replace("app.js", script.name)
   .replace("app.css", style.name)

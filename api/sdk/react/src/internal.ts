@@ -12,6 +12,7 @@ export { EmojiManager } from "./emoji/manager.js";
 export { uploadPicture } from "./emoji/upload.js";
 export { hasFiles } from "./files/attach.js";
 export { namesIn } from "./forwards/names.js";
+export { startHighlighter } from "./highlight/ahead.js";
 export { Announcer } from "./messages/announcer.js";
 export { excerptOf } from "./messages/excerpt.js";
 export { MessageCard, ShowMessage } from "./messages/message-card.js";

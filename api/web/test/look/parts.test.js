@@ -53,9 +53,9 @@ test("a page without a copy loads its parts ahead, so that they open after its n
   await chat.join("bo", { create: true });
   const page = await fixture.open(t, chat, "#/room/bo");
   await root.put("/v1/rooms/{room}/members/{user}", { path: { room: "bo", user: "c.v" }, body: {} });
-  const parts = (await readdir(DIST)).filter((name) => /^(?!highlighter-|texts-zh-).*-\w{8}\.js$/.test(name));
+  const parts = (await readdir(DIST)).filter((name) => /-\w{8}\.js$/.test(name));
   const hasAll = async () => {
-    const urls = await resourcesOf(page);
+    const urls = [...(await resourcesOf(page)), ...page.workers().map((worker) => worker.url())];
     return parts.every((name) => urls.some((url) => url.endsWith(name)));
   };
   await eventually(hasAll, "all parts are loaded");
@@ -68,14 +68,20 @@ test("a page without a copy loads its parts ahead, so that they open after its n
   await page.locator("main textarea").fill("/remind me to call Ben in 20 minutes");
   await page.keyboard.press("Enter");
   await eventually(async () => (await chat.reminders()).length === 1, "the reminder is set");
+  await page.locator("main textarea").fill("```js\nconst tea = 1;\n```");
+  await page.getByRole("button", { name: "Send", exact: true }).click();
+  await page.locator(".is-sent .qr-code-keyword", { hasText: "const" }).waitFor();
   await page.getByRole("button", { name: "Insert an emoji" }).click();
   await page.getByRole("button", { name: "grinning face", exact: true }).click();
   await page.getByTitle("Settings").click();
   await page.getByLabel("Name that others see").waitFor();
+  await page.getByLabel("Language").selectOption("zh");
+  await page.locator("html[lang=zh]").waitFor();
 });
 
-test("only a reader of Chinese loads its texts, and gets English if they fail", LONG, async (t) => {
+test("the first view has no Chinese texts, and stays English if they fail to load", LONG, async (t) => {
   const page = await fixture.visit(t, "");
+  await loadNothingAhead(page);
   const picker = page.getByLabel("Language");
   await picker.waitFor();
   assert.equal(await hasLoaded(page, "texts-zh"), false);
