@@ -43,6 +43,13 @@ set_up_with_program() {
     unset QUORATE_TLS QUORATE_TOKEN QUORATE_ROOT_TOKEN_FILE http_proxy HTTP_PROXY all_proxy ALL_PROXY
 }
 
+# Heartbeats are most of the work of idle quick nodes. The tests of clients need none of the default timers, because a
+# killed leader is replaced without them. The long run keeps the defaults.
+use_slow_heartbeats() {
+    [[ -z ${QUORATE_TEST_LONG:-} ]] || return 0
+    export QUORATE_HEARTBEAT_INTERVAL_MS=250 QUORATE_ELECTION_TIMEOUT_MIN_MS=750 QUORATE_ELECTION_TIMEOUT_MAX_MS=1500
+}
+
 # use_python_tools PACKAGE…: installs the packages, sets `tools` to their virtual environment, and puts that on the PATH.
 use_python_tools() {
     tools=$(python_tools "$@")

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { accessSync, constants } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
-import { chromium } from "playwright-core";
 
 /** A generous limit, exceeded only if something is broken. */
 const WAIT_MS_MAX = 30_000;
@@ -41,7 +40,9 @@ function program() {
 }
 
 /** Starts Chromium. `args` are further arguments for its command line. */
-export function startBrowser(args = []) {
+export async function startBrowser(args = []) {
+  // Loading Playwright takes a second, which a file need not spend if its tests are all skipped.
+  const { chromium } = await import("playwright-core");
   return chromium.launch({
     executablePath: program(),
     // Chromium's sandbox does not start as root.

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { after, before } from "node:test";
+import { after, beforeEach } from "node:test";
 import { checkAccessibility, openPage, startBrowser } from "./browser.js";
 import { Chat, startCluster } from "./client.js";
 import { startPageProxy } from "./page-proxy.js";
@@ -14,7 +14,7 @@ export const STALE = {
 
 const password = "correct horse";
 
-/** Starts nodes and a browser for the tests of one file. */
+/** Starts nodes and a browser for the tests of one file, unless they are all skipped. */
 export function useFixture({ nodes = 1, settings = [], files = {}, browserArgs = [] } = {}) {
   let browser;
   let proxy;
@@ -44,12 +44,14 @@ export function useFixture({ nodes = 1, settings = [], files = {}, browserArgs =
       return page;
     },
   };
-  before(async () => {
+  async function start() {
     proxy = fixture.proxy = await startPageProxy();
     fixture.cluster = await startCluster({ nodes, files, settings: [...settings, "--cors-origin", proxy.url] });
     proxy.at(fixture.cluster.urls[0], fixture.cluster.urls);
     browser = await startBrowser(browserArgs);
-  });
+  }
+  let started;
+  beforeEach(() => (started ??= start()));
   after(async () => {
     await browser?.close();
     await proxy?.close();
