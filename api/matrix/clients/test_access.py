@@ -147,7 +147,8 @@ def run(operation, api, scene, callers):
 
 
 @pytest.mark.parametrize(
-    ("api", "creator"), [("matrix", "matrix"), ("matrix", "v1"), ("v1", "matrix"), pytest.param("v1", "v1", marks=long)]
+    ("api", "creator"),
+    [("matrix", "matrix"), ("v1", "matrix"), *(pytest.param(api, "v1", marks=long) for api in ("matrix", "v1"))],
 )
 def test_each_caller_gets_the_status_of_the_table(users, api, creator):
     got, expected, scene = {}, {}, None

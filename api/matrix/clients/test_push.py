@@ -150,6 +150,7 @@ def test_the_default_rules_decide_what_notifies_and_how(nodes, gateway, ada, bob
     assert texts == ["native mention", "everybody", "hello robert", "mention"]
 
 
+@long
 def test_the_pages_of_notifications_reach_past_many_events_and_rooms(ada, bob):
     def mention(room, body):
         send(ada, room, text(body) | {"m.mentions": {"user_ids": [bob.id]}})

@@ -66,7 +66,7 @@ function silence(seconds) {
   return wav;
 }
 
-test("files by button, paste and drop: the message waits for them, also in another room", async (t) => {
+test("files by button, paste and drop: the message waits for them, also in another room", LONG, async (t) => {
   const { page, room } = await openOwnRoom(t, "ann");
   const markup = "<img src=x onerror=alert(1)>.html";
   const release = await hold(page, UPLOADS);

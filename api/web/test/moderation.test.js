@@ -9,7 +9,7 @@ const fixture = useFixture({ settings: ["--outgoing-allow", "127.0.0.1/32"] });
 
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 
-test("a user is told about a check, slow mode, a read-only room and a suspension", async (t) => {
+test("a user is told about a check, slow mode, a read-only room and a suspension", LONG, async (t) => {
   const { root } = fixture.cluster;
   const [ann, bob] = [await fixture.newUser(t, "ann"), await fixture.newUser(t, "bob")];
   const room = await ann.create({ room: "hall", kind: "public", members: ["bob"] });

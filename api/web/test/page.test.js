@@ -259,51 +259,55 @@ test("on a phone, in Chinese and dark mode: one pane at a time, with a way back"
   assert.deepEqual(page.problems, []);
 });
 
-test("input method keys are ignored, a slow save does not steal the focus, and unsaved messages warn on close", async (t) => {
-  const hui = await newUser(t, "hui");
-  await hui.create({ room: "study", kind: "public" });
-  const page = await signUp(t, "ivy", 1);
-  await page.getByRole("searchbox").fill("study");
-  await page.getByRole("button", { name: "Join study" }).click();
-  await write(page, "Frist");
-  await page.locator("main .qr-messages .is-sent").waitFor();
+test(
+  "input method keys are ignored, a slow save does not steal the focus, and unsaved messages warn on close",
+  LONG,
+  async (t) => {
+    const hui = await newUser(t, "hui");
+    await hui.create({ room: "study", kind: "public" });
+    const page = await signUp(t, "ivy", 1);
+    await page.getByRole("searchbox").fill("study");
+    await page.getByRole("button", { name: "Join study" }).click();
+    await write(page, "Frist");
+    await page.locator("main .qr-messages .is-sent").waitFor();
 
-  await composer(page).press("ArrowUp");
-  const editor = page.getByRole("textbox", { name: "Edit the message" });
-  await editor.dispatchEvent("keydown", { key: "Escape", isComposing: true });
-  await editor.fill("First");
-  let save;
-  const released = new Promise((done) => (save = done));
-  await page.route("**/messages/1", async (route) => {
-    await released;
-    await route.continue();
-  });
-  await editor.press("Enter");
-  await page.getByRole("searchbox").click();
-  save();
-  await editor.waitFor({ state: "detached" });
-  assert.equal(await page.evaluate(() => document.activeElement.id), "find");
-  await messages(page).getByText("First (edited)").waitFor();
+    await composer(page).press("ArrowUp");
+    const editor = page.getByRole("textbox", { name: "Edit the message" });
+    await editor.dispatchEvent("keydown", { key: "Escape", isComposing: true });
+    await editor.fill("First");
+    let save;
+    const released = new Promise((done) => (save = done));
+    await page.route("**/messages/1", async (route) => {
+      await released;
+      await route.continue();
+    });
+    await editor.press("Enter");
+    await page.getByRole("searchbox").click();
+    save();
+    await editor.waitFor({ state: "detached" });
+    assert.equal(await page.evaluate(() => document.activeElement.id), "find");
+    await messages(page).getByText("First (edited)").waitFor();
 
-  // Leave send requests unanswered, and let the storage be full, so that closing the page would lose the message.
-  await page.evaluate(() => {
-    window.Storage.prototype.setItem = () => {
-      throw new Error("full");
-    };
-  });
-  await page.route("**/messages", () => undefined);
-  await write(page, "Second");
-  await page.locator(".is-pending").waitFor();
-  const [dialog] = await Promise.all([page.waitForEvent("dialog"), page.close({ runBeforeUnload: true })]);
-  assert.equal(dialog.type(), "beforeunload");
-  await dialog.dismiss();
+    // Leave send requests unanswered, and let the storage be full, so that closing the page would lose the message.
+    await page.evaluate(() => {
+      window.Storage.prototype.setItem = () => {
+        throw new Error("full");
+      };
+    });
+    await page.route("**/messages", () => undefined);
+    await write(page, "Second");
+    await page.locator(".is-pending").waitFor();
+    const [dialog] = await Promise.all([page.waitForEvent("dialog"), page.close({ runBeforeUnload: true })]);
+    assert.equal(dialog.type(), "beforeunload");
+    await dialog.dismiss();
 
-  await page.getByRole("button", { name: "Settings" }).click();
-  await page.getByRole("button", { name: "Sign out" }).click();
-  await page.getByLabel("Password").waitFor();
-  assert.equal(new URL(page.url()).hash, "#/");
-  assert.deepEqual(page.problems, []);
-});
+    await page.getByRole("button", { name: "Settings" }).click();
+    await page.getByRole("button", { name: "Sign out" }).click();
+    await page.getByLabel("Password").waitFor();
+    assert.equal(new URL(page.url()).hash, "#/");
+    assert.deepEqual(page.problems, []);
+  },
+);
 
 test("markup stays text, names and links do not deceive, and the next user finds nothing", async (t) => {
   const markup = '<img src=x onerror="window.wasRun=1">';

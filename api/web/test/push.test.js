@@ -225,7 +225,7 @@ test("a device shows an incoming call once, in the page's language, for as long 
   assert.equal(await page.evaluate(() => window.shown.length), 3);
 });
 
-test("a frozen page closes its feed, so that nodes notify, and catches up afterwards", async (t) => {
+test("a frozen page closes its feed, so that nodes notify, and catches up afterwards", LONG, async (t) => {
   const gus = await fixture.newUser(t, "gus");
   await gus.join("ice", { create: true });
   gus.close();

@@ -68,7 +68,7 @@ test("by keyboard: search, jump to an old message and into a thread, and come ba
   await shows(page, 50);
 });
 
-test("filters narrow a search, and an incomplete one says so", async (t) => {
+test("filters narrow a search, and an incomplete one says so", LONG, async (t) => {
   const [bob, cleo] = [await fixture.newUser(t, "bob"), await fixture.newUser(t, "cleo")];
   await (await bob.join("garden", { create: true })).send("Who waters the roses?");
   const { sent_at } = await (await cleo.join("garden")).send("The roses had rain.");

@@ -153,7 +153,7 @@ test("the threads that make the badge come first and are marked, and the list ha
   await eventually(() => reader.threadUnread + reader.threadMentions === 0, "the other device agrees");
 });
 
-test("the list and an open thread show what changes on another device", async (t) => {
+test("the list and an open thread show what changes on another device", LONG, async (t) => {
   const { ask, answer, open, reader, writer } = await newRoom(t, "devices");
   await answer(await ask("question"), 3);
   const page = await open("/threads");

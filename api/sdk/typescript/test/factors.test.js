@@ -5,7 +5,7 @@ import { after, before, test } from "node:test";
 import { Quorate } from "../dist/index.js";
 import { ROOT_TOKEN, startCluster } from "./cluster.js";
 import { totpCode } from "./totp.js";
-import { eventually } from "./until.js";
+import { LONG, eventually } from "./until.js";
 
 const password = "correct horse";
 let cluster;
@@ -110,7 +110,7 @@ test("a key works at every node, shows its last use, and ends with its streams w
   await assert.rejects(at(cluster.urls[0], token).get("/v1/me"), { status: 401 });
 });
 
-test("the command line adds an app, signs in with it, changes the password, and resets the factors", async () => {
+test("the command line adds an app, signs in with it, changes the password, and resets the factors", LONG, async () => {
   const { token } = await at(cluster.urls[0]).signUp({ user: "eve", password });
   const env = { QUORATE_ENDPOINTS: cluster.urls[0], QUORATE_TOKEN: token };
   const child = spawn(process.env.QUORATE_BIN, ["factor", "add-totp", "--output", "json"], { env });

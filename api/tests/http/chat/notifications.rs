@@ -185,23 +185,6 @@ async fn a_notification_is_not_retried_once_its_message_is_read() {
 }
 
 #[tokio::test]
-async fn quiet_hours_are_those_of_the_users_zone() {
-    let (node, hook) = start().await;
-    let in_hours = |hours| (Timestamp::now() + SignedDuration::from_hours(hours)).to_string()[11..16].to_owned();
-    for (who, zone) in [(ANN, "Asia/Tokyo"), (BOB, "UTC")] {
-        hook.add(&node, who, who.1).await;
-        let hours = json!({"from": in_hours(8), "to": in_hours(10), "time_zone": zone});
-        let (path, settings) = ("/v1/me/notifications", json!({"level": "all", "quiet_hours": hours}));
-        node.send("PUT", path, &[who], settings.to_string()).await.expect(204);
-        assert_eq!(node.send_empty("GET", path, &[who]).await.json(), settings);
-    }
-    node.send_messages("tea", &["plain"]).await;
-    hook.expect("bob", &["plain"]).await;
-    until_counted(&node, "silent", 1).await;
-    hook.expect("ann", &[]).await;
-}
-
-#[tokio::test]
 async fn only_one_of_two_apparent_leaders_sends() {
     let (node, hook) = start().await;
     let _deposed = Node::with_replica(node.replica.clone(), allowing_loopback());
@@ -304,16 +287,6 @@ async fn at_least_once_repeats_an_unknown_outcome_with_the_same_id_but_no_refusa
 }
 
 #[tokio::test]
-async fn at_least_once_follows_a_device_to_its_new_endpoint() {
-    let (node, hook) = start().await;
-    hook.add_at_least_once(&node, "d", "d").await;
-    mention_both(&node, "poison").await;
-    until(async || !hook.texts("d").is_empty()).await;
-    hook.add_at_least_once(&node, "d", "new").await;
-    until(async || !hook.texts("new").is_empty()).await;
-}
-
-#[tokio::test]
 async fn the_next_leader_sends_what_is_unsent_and_unread_in_the_outbox() {
     let (node, hook) = start().await;
     hook.add_at_least_once(&node, "d", "hang").await;
@@ -388,5 +361,32 @@ mod long {
         until_counted(&node, "sent", 300).await;
         until_the_outbox_is_empty(&node).await;
         assert_eq!(hook.texts("503").len(), 301);
+    }
+
+    #[tokio::test]
+    async fn at_least_once_follows_a_device_to_its_new_endpoint() {
+        let (node, hook) = start().await;
+        hook.add_at_least_once(&node, "d", "d").await;
+        mention_both(&node, "poison").await;
+        until(async || !hook.texts("d").is_empty()).await;
+        hook.add_at_least_once(&node, "d", "new").await;
+        until(async || !hook.texts("new").is_empty()).await;
+    }
+
+    #[tokio::test]
+    async fn quiet_hours_are_those_of_the_users_zone() {
+        let (node, hook) = start().await;
+        let in_hours = |hours| (Timestamp::now() + SignedDuration::from_hours(hours)).to_string()[11..16].to_owned();
+        for (who, zone) in [(ANN, "Asia/Tokyo"), (BOB, "UTC")] {
+            hook.add(&node, who, who.1).await;
+            let hours = json!({"from": in_hours(8), "to": in_hours(10), "time_zone": zone});
+            let (path, settings) = ("/v1/me/notifications", json!({"level": "all", "quiet_hours": hours}));
+            node.send("PUT", path, &[who], settings.to_string()).await.expect(204);
+            assert_eq!(node.send_empty("GET", path, &[who]).await.json(), settings);
+        }
+        node.send_messages("tea", &["plain"]).await;
+        hook.expect("bob", &["plain"]).await;
+        until_counted(&node, "silent", 1).await;
+        hook.expect("ann", &[]).await;
     }
 }

@@ -116,19 +116,6 @@ async fn a_phone_shows_words_and_its_app_reads_the_source() {
 }
 
 #[tokio::test]
-async fn a_dead_token_is_removed_only_after_the_settings_have_worked() {
-    let (node, ..) = start().await;
-    register(&node, "a", json!({"phone": {"app": "ios", "token": "dead"}})).await;
-    mention_both(&node, "one").await;
-    until_counted(&node, "refused", 1).await;
-    let tested = node.post("/v1/push/apps/ios/test", json!({"token": "ab12"})).await;
-    assert_eq!(tested.json(), json!({"accepted": true}));
-    mention_both(&node, "two").await;
-    until_counted(&node, "gone", 1).await;
-    assert_eq!(devices(&node).await, json!([]));
-}
-
-#[tokio::test]
 async fn reading_elsewhere_clears_the_badge_without_a_sound() {
     let (node, _, requests) = start().await;
     register(&node, "a", json!({"phone": {"app": "ios", "token": "ab12"}})).await;
@@ -182,4 +169,21 @@ async fn an_app_counts_as_failing_until_a_notification_is_accepted() {
         .await
         .expect(200);
     until(async || metrics().await.contains("quorate_push_apps_failing 0\n")).await;
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_dead_token_is_removed_only_after_the_settings_have_worked() {
+        let (node, ..) = start().await;
+        register(&node, "a", json!({"phone": {"app": "ios", "token": "dead"}})).await;
+        mention_both(&node, "one").await;
+        until_counted(&node, "refused", 1).await;
+        let tested = node.post("/v1/push/apps/ios/test", json!({"token": "ab12"})).await;
+        assert_eq!(tested.json(), json!({"accepted": true}));
+        mention_both(&node, "two").await;
+        until_counted(&node, "gone", 1).await;
+        assert_eq!(devices(&node).await, json!([]));
+    }
 }

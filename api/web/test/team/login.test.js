@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { test } from "node:test";
 import Provider from "oidc-provider";
+import { LONG } from "../../../sdk/typescript/test/until.js";
 import { checkAppearance, useFixture } from "../fixture.js";
 
 const SECRET = "a secret: with+signs";
@@ -39,7 +40,7 @@ async function startProvider(t, redirectUri, tokenEndpoint) {
   return issuer;
 }
 
-test("an admin sets up the company's login, finds a wrong secret by the test, and people sign in", async (t) => {
+test("an admin sets up the company's login, finds a wrong secret by the test, and people sign in", LONG, async (t) => {
   const { root } = fixture.cluster;
   const callback = `${fixture.proxy.url}/v1/sign-in/company/callback`;
   const issuer = await startProvider(t, callback);

@@ -97,39 +97,6 @@ async fn three_commands_make_a_cluster_that_outlives_its_first_machine() {
     assert!(!one.path("keys/ca.key").exists(), "{}", one.node.log_tail(2000));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_company_begins_with_a_safe_policy_and_the_doctor_advises_on_a_lax_one() {
-    let [one] = machines();
-    let printed = one.init("--company").await;
-    assert!(
-        printed["admin_link"]
-            .as_str()
-            .unwrap()
-            .contains("/?company#setup=admin:")
-    );
-    let advice = async || one.try_run("doctor").await.stderr.matches("advice: ").count();
-    let (safe, code) = (one.run("policy show").await, one.try_run("doctor").await.code);
-    assert_eq!(advice().await, 0);
-
-    one.run("policy set --preset team --login-vouches none --self-erasure off")
-        .await;
-    assert_eq!((advice().await, one.try_run("doctor").await.code), (10, code));
-    one.run("policy dismiss users.locks").await;
-    assert_eq!(advice().await, 9);
-    one.run("policy dismiss --all --undo").await;
-
-    // Each kind of remedy is a valid command.
-    let listed: Value = serde_json::from_str(&one.run("policy advice --output json").await).unwrap();
-    for entry in &listed["advice"].as_array().unwrap()[2..6] {
-        one.run(&entry["remedy"].as_str().unwrap()["quorate ".len()..]).await;
-    }
-    let shown = one.run("policy company --dry-run").await;
-    assert!(shown.contains("password_chars_min: 1 -> 10"), "{shown}");
-    assert_eq!((one.try_run("policy company").await.code, advice().await), (Some(2), 6));
-    one.run("policy company --yes").await;
-    assert_eq!(one.run("policy show").await, safe);
-}
-
 mod long {
     use super::*;
 
@@ -252,5 +219,38 @@ mod long {
         std::fs::remove_dir_all(one.path("")).unwrap();
         one.init("").await;
         refuses(&format!("join {token}"), "another cluster").await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_company_begins_with_a_safe_policy_and_the_doctor_advises_on_a_lax_one() {
+        let [one] = machines();
+        let printed = one.init("--company").await;
+        assert!(
+            printed["admin_link"]
+                .as_str()
+                .unwrap()
+                .contains("/?company#setup=admin:")
+        );
+        let advice = async || one.try_run("doctor").await.stderr.matches("advice: ").count();
+        let (safe, code) = (one.run("policy show").await, one.try_run("doctor").await.code);
+        assert_eq!(advice().await, 0);
+
+        one.run("policy set --preset team --login-vouches none --self-erasure off")
+            .await;
+        assert_eq!((advice().await, one.try_run("doctor").await.code), (10, code));
+        one.run("policy dismiss users.locks").await;
+        assert_eq!(advice().await, 9);
+        one.run("policy dismiss --all --undo").await;
+
+        // Each kind of remedy is a valid command.
+        let listed: Value = serde_json::from_str(&one.run("policy advice --output json").await).unwrap();
+        for entry in &listed["advice"].as_array().unwrap()[2..6] {
+            one.run(&entry["remedy"].as_str().unwrap()["quorate ".len()..]).await;
+        }
+        let shown = one.run("policy company --dry-run").await;
+        assert!(shown.contains("password_chars_min: 1 -> 10"), "{shown}");
+        assert_eq!((one.try_run("policy company").await.code, advice().await), (Some(2), 6));
+        one.run("policy company --yes").await;
+        assert_eq!(one.run("policy show").await, safe);
     }
 }

@@ -100,51 +100,6 @@ async fn messages_are_sent_counted_and_read_back() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn deliveries_and_hand_overs_are_timed() {
-    let cluster = Cluster::options().start().await.unwrap();
-    let printed = measured(&cluster, "streams --subscribers 6 --rooms 2 --rate 50").await;
-    let deliveries = &printed["deliveries"];
-    assert_eq!(
-        (&deliveries["missing"], &deliveries["subscribers"]),
-        (&0.into(), &6.into())
-    );
-    // Each message is delivered to the three subscribers of its room.
-    assert_eq!(
-        deliveries["delivered"].as_u64().unwrap() % 3,
-        0,
-        "all subscribers of a room must get the same messages: {printed}"
-    );
-    assert!(deliveries["times"]["p50_ms"].as_f64().unwrap() > 0.0, "{printed}");
-
-    let printed = measured(&cluster, "locks --owners 5").await;
-    assert!(timed(&printed, "hand-over").unwrap() > 0, "{printed}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn failover_uses_the_given_kill_and_restart_commands() {
-    let cluster = Cluster::options().start().await.unwrap();
-    // The commands find the leader's process through a pid file, as an operator's script would.
-    let folder = cluster.folder();
-    for id in cluster.ids() {
-        let pid = cluster.node(id).process().id().unwrap();
-        std::fs::write(folder.join(format!("pid-{id}")), pid.to_string()).unwrap();
-    }
-    let shown = folder.display();
-    let kill = format!("kill -STOP $(cat {shown}/pid-$QUORATE_BENCH_LEADER)");
-    let restart = format!("kill -CONT $(cat {shown}/pid-$QUORATE_BENCH_LEADER)");
-    let mut args = "bench failover --rounds 1 --rate 100 --calm 300ms --output json"
-        .split(' ')
-        .collect::<Vec<_>>();
-    args.extend(["--kill-command", &kill, "--restart-command", &restart]);
-    let output = run(cluster.cli(&args), BENCH_TIMEOUT).await.unwrap();
-    assert_eq!(output.code, Some(0), "{output:?}");
-    let printed: Value = serde_json::from_str(&output.stdout).unwrap();
-    assert_eq!(printed["lost"], 0, "{printed}");
-    // A paused leader is detected only by its missing heartbeats, which takes time.
-    assert!(printed["max_gap_ms"].as_f64().unwrap() > 50.0, "{printed}");
-}
-
 mod long {
     use super::*;
 
@@ -239,5 +194,50 @@ mod long {
                 "{printed}"
             );
         }
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn failover_uses_the_given_kill_and_restart_commands() {
+        let cluster = Cluster::options().start().await.unwrap();
+        // The commands find the leader's process through a pid file, as an operator's script would.
+        let folder = cluster.folder();
+        for id in cluster.ids() {
+            let pid = cluster.node(id).process().id().unwrap();
+            std::fs::write(folder.join(format!("pid-{id}")), pid.to_string()).unwrap();
+        }
+        let shown = folder.display();
+        let kill = format!("kill -STOP $(cat {shown}/pid-$QUORATE_BENCH_LEADER)");
+        let restart = format!("kill -CONT $(cat {shown}/pid-$QUORATE_BENCH_LEADER)");
+        let mut args = "bench failover --rounds 1 --rate 100 --calm 300ms --output json"
+            .split(' ')
+            .collect::<Vec<_>>();
+        args.extend(["--kill-command", &kill, "--restart-command", &restart]);
+        let output = run(cluster.cli(&args), BENCH_TIMEOUT).await.unwrap();
+        assert_eq!(output.code, Some(0), "{output:?}");
+        let printed: Value = serde_json::from_str(&output.stdout).unwrap();
+        assert_eq!(printed["lost"], 0, "{printed}");
+        // A paused leader is detected only by its missing heartbeats, which takes time.
+        assert!(printed["max_gap_ms"].as_f64().unwrap() > 50.0, "{printed}");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn deliveries_and_hand_overs_are_timed() {
+        let cluster = Cluster::options().start().await.unwrap();
+        let printed = measured(&cluster, "streams --subscribers 6 --rooms 2 --rate 50").await;
+        let deliveries = &printed["deliveries"];
+        assert_eq!(
+            (&deliveries["missing"], &deliveries["subscribers"]),
+            (&0.into(), &6.into())
+        );
+        // Each message is delivered to the three subscribers of its room.
+        assert_eq!(
+            deliveries["delivered"].as_u64().unwrap() % 3,
+            0,
+            "all subscribers of a room must get the same messages: {printed}"
+        );
+        assert!(deliveries["times"]["p50_ms"].as_f64().unwrap() > 0.0, "{printed}");
+
+        let printed = measured(&cluster, "locks --owners 5").await;
+        assert!(timed(&printed, "hand-over").unwrap() > 0, "{printed}");
     }
 }

@@ -161,28 +161,32 @@ async fn only_the_leaders_command_runs_and_the_next_takes_over() {
     assert_eq!(store.code("elect billing -- false").await, Some(1));
 }
 
-#[tokio::test]
-async fn the_files_follow_the_registry_and_a_failed_reload_is_repeated() {
-    let store = Store::start().await;
-    std::fs::write(store.0.folder().join("main.cfg"), "global\n").unwrap();
-    assert_eq!(
-        store.code("service watch orders --haproxy main.cfg --once").await,
-        Some(2)
-    );
-    assert_eq!(store.file("main.cfg"), "global\n");
+mod long {
+    use super::*;
 
-    let fails_once = "test -e tried || { touch tried; exit 1; }; cp orders.cfg loaded";
-    let line = "service watch orders --haproxy orders.cfg --prometheus orders.json --reload";
-    let watch = store.spawn(line, fails_once);
-    let has_no_server = |text: &str| text.ends_with("backend orders\n");
-    store.wait_file("loaded", has_no_server).await;
-    let _sick = store.spawn("service register orders 127.0.0.1:2 --ttl 10m --check false", "");
-    let well = store.spawn("service register orders 127.0.0.1:1 --ttl 10m --instance $a#", "");
-    let has_both = |text: &str| text.contains("critical") && text.contains("passing");
-    store.wait_file("orders.json", has_both).await;
-    let has_the_well_one = |text: &str| text.ends_with("orders\n    server _24a_23 127.0.0.1:1\n");
-    store.wait_file("loaded", has_the_well_one).await;
-    assert_eq!(terminate(well).await, Some(0));
-    store.wait_file("loaded", has_no_server).await;
-    assert_eq!(terminate(watch).await, Some(0));
+    #[tokio::test]
+    async fn the_files_follow_the_registry_and_a_failed_reload_is_repeated() {
+        let store = Store::start().await;
+        std::fs::write(store.0.folder().join("main.cfg"), "global\n").unwrap();
+        assert_eq!(
+            store.code("service watch orders --haproxy main.cfg --once").await,
+            Some(2)
+        );
+        assert_eq!(store.file("main.cfg"), "global\n");
+
+        let fails_once = "test -e tried || { touch tried; exit 1; }; cp orders.cfg loaded";
+        let line = "service watch orders --haproxy orders.cfg --prometheus orders.json --reload";
+        let watch = store.spawn(line, fails_once);
+        let has_no_server = |text: &str| text.ends_with("backend orders\n");
+        store.wait_file("loaded", has_no_server).await;
+        let _sick = store.spawn("service register orders 127.0.0.1:2 --ttl 10m --check false", "");
+        let well = store.spawn("service register orders 127.0.0.1:1 --ttl 10m --instance $a#", "");
+        let has_both = |text: &str| text.contains("critical") && text.contains("passing");
+        store.wait_file("orders.json", has_both).await;
+        let has_the_well_one = |text: &str| text.ends_with("orders\n    server _24a_23 127.0.0.1:1\n");
+        store.wait_file("loaded", has_the_well_one).await;
+        assert_eq!(terminate(well).await, Some(0));
+        store.wait_file("loaded", has_no_server).await;
+        assert_eq!(terminate(watch).await, Some(0));
+    }
 }

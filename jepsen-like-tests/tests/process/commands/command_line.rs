@@ -77,25 +77,6 @@ async fn exit_codes_say_done_refused_usage_or_unknown() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn status_finds_the_leader_although_the_first_node_is_cut_off() {
-    let cluster = Cluster::options().breakable_links().start().await.unwrap();
-    cluster.leader().await.unwrap();
-    cluster.network().isolate(1);
-    let leader = cluster.leader_among(&cluster.others(1)).await.unwrap();
-    let knows_no_leader = async || {
-        let view = cluster.expect(1, Call::get("/v1/cluster"), 200).await?.json()?;
-        anyhow::ensure!(view["leader"].is_null(), "{view}");
-        Ok(())
-    };
-    eventually("node 1 knows no leader", WAIT_LIMIT, knows_no_leader)
-        .await
-        .unwrap();
-    let status = quorate(&cluster, &["status"]).await;
-    assert_eq!(status.code, Some(0), "{status:?}");
-    assert!(status.stdout.contains(&format!("node {leader} leads")), "{status:?}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_message_is_edited_shown_and_redacted() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
@@ -285,4 +266,27 @@ async fn history_and_tail_count_only_the_messages_that_a_member_may_read() {
     let first = tokio::time::timeout(WAIT_LIMIT, lines.next_line()).await.unwrap();
     assert!(first.unwrap().unwrap().ends_with("two"));
     tail.kill().await.unwrap();
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn status_finds_the_leader_although_the_first_node_is_cut_off() {
+        let cluster = Cluster::options().breakable_links().start().await.unwrap();
+        cluster.leader().await.unwrap();
+        cluster.network().isolate(1);
+        let leader = cluster.leader_among(&cluster.others(1)).await.unwrap();
+        let knows_no_leader = async || {
+            let view = cluster.expect(1, Call::get("/v1/cluster"), 200).await?.json()?;
+            anyhow::ensure!(view["leader"].is_null(), "{view}");
+            Ok(())
+        };
+        eventually("node 1 knows no leader", WAIT_LIMIT, knows_no_leader)
+            .await
+            .unwrap();
+        let status = quorate(&cluster, &["status"]).await;
+        assert_eq!(status.code, Some(0), "{status:?}");
+        assert!(status.stdout.contains(&format!("node {leader} leads")), "{status:?}");
+    }
 }

@@ -27,69 +27,6 @@ struct Log {
     lines: Vec<Line>,
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn logs_imported_while_the_leader_dies_are_whole_on_every_node() {
-    let cluster = Cluster::options().start().await.unwrap();
-    let logs: Vec<Log> = logs(cluster.folder())
-        .into_iter()
-        .take(if quorate_torture::is_long_run() { usize::MAX } else { 4 })
-        .enumerate()
-        .map(|(number, path)| {
-            let lines = irc::parse(&std::fs::read(&path).unwrap());
-            Log {
-                path,
-                room: format!("log-{number}"),
-                lines,
-            }
-        })
-        .collect();
-    let total: u64 = logs.iter().map(|log| log.lines.len() as u64).sum();
-
-    let leader = cluster.leader().await.unwrap();
-    let witness = cluster.others(leader)[0];
-    let Some(mut hold) = cluster.arm_or_skip(leader, "write-applied").await.unwrap() else {
-        return;
-    };
-    // The first write goes to the first endpoint.
-    let endpoints = format!("{},{}", cluster.node(leader).url(), cluster.endpoints());
-    let start = |log| {
-        cluster
-            .bare_cli(&import_args(log))
-            .args(["--endpoints", &endpoints])
-            .spawn()
-            .unwrap()
-    };
-    let imports: Vec<_> = logs.iter().map(start).collect();
-    while lines_in(&cluster, leader).await == 0 {
-        hold.advance().await.unwrap();
-    }
-    cluster.kill(leader).await.unwrap();
-    hold.release();
-    let arrived = lines_in(&cluster, witness).await;
-    assert!(
-        arrived < total,
-        "the import was over before the leader died: {arrived} of {total}"
-    );
-    println!("node {leader} was killed with {arrived} of {total} lines on node {witness}");
-    cluster.leader_after(leader).await.unwrap();
-    cluster.restart(leader).unwrap();
-
-    let outputs = join_all(imports.into_iter().map(|import| cli::finish(import, IMPORT_TIMEOUT))).await;
-    for (log, output) in logs.iter().zip(outputs) {
-        let output = output.unwrap();
-        assert_eq!(output.code, Some(0), "{}: {output:?}", log.path.display());
-    }
-    cluster.wait_all_ready().await.unwrap();
-    for log in &logs {
-        assert_room_is_the_log(&cluster, log).await;
-    }
-
-    // A repeated import adds nothing.
-    let again = cli::run(import(&cluster, &logs[0]), IMPORT_TIMEOUT).await.unwrap();
-    assert_eq!(again.code, Some(0), "{again:?}");
-    assert_eq!(lines_in(&cluster, witness).await, total);
-}
-
 /// Edits and redactions between two imports must not cause a line to be sent again or refused. A different log with the
 /// same file name is refused, because its lines would be mistaken for already imported ones.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -274,4 +211,71 @@ fn assert_time(message: &Value, log: &Log, minutes: u32, location: &str) {
         sent_at.starts_with(&expected) && sent_at.ends_with('Z'),
         "{location}: {sent_at} is not {expected}"
     );
+}
+
+mod long {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn logs_imported_while_the_leader_dies_are_whole_on_every_node() {
+        let cluster = Cluster::options().start().await.unwrap();
+        let logs: Vec<Log> = logs(cluster.folder())
+            .into_iter()
+            .take(if quorate_torture::is_long_run() { usize::MAX } else { 4 })
+            .enumerate()
+            .map(|(number, path)| {
+                let lines = irc::parse(&std::fs::read(&path).unwrap());
+                Log {
+                    path,
+                    room: format!("log-{number}"),
+                    lines,
+                }
+            })
+            .collect();
+        let total: u64 = logs.iter().map(|log| log.lines.len() as u64).sum();
+
+        let leader = cluster.leader().await.unwrap();
+        let witness = cluster.others(leader)[0];
+        let Some(mut hold) = cluster.arm_or_skip(leader, "write-applied").await.unwrap() else {
+            return;
+        };
+        // The first write goes to the first endpoint.
+        let endpoints = format!("{},{}", cluster.node(leader).url(), cluster.endpoints());
+        let start = |log| {
+            cluster
+                .bare_cli(&import_args(log))
+                .args(["--endpoints", &endpoints])
+                .spawn()
+                .unwrap()
+        };
+        let imports: Vec<_> = logs.iter().map(start).collect();
+        while lines_in(&cluster, leader).await == 0 {
+            hold.advance().await.unwrap();
+        }
+        cluster.kill(leader).await.unwrap();
+        hold.release();
+        let arrived = lines_in(&cluster, witness).await;
+        assert!(
+            arrived < total,
+            "the import was over before the leader died: {arrived} of {total}"
+        );
+        println!("node {leader} was killed with {arrived} of {total} lines on node {witness}");
+        cluster.leader_after(leader).await.unwrap();
+        cluster.restart(leader).unwrap();
+
+        let outputs = join_all(imports.into_iter().map(|import| cli::finish(import, IMPORT_TIMEOUT))).await;
+        for (log, output) in logs.iter().zip(outputs) {
+            let output = output.unwrap();
+            assert_eq!(output.code, Some(0), "{}: {output:?}", log.path.display());
+        }
+        cluster.wait_all_ready().await.unwrap();
+        for log in &logs {
+            assert_room_is_the_log(&cluster, log).await;
+        }
+
+        // A repeated import adds nothing.
+        let again = cli::run(import(&cluster, &logs[0]), IMPORT_TIMEOUT).await.unwrap();
+        assert_eq!(again.code, Some(0), "{again:?}");
+        assert_eq!(lines_in(&cluster, witness).await, total);
+    }
 }

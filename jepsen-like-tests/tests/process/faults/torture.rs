@@ -213,38 +213,6 @@ impl Checker for AlwaysViolated {
     }
 }
 
-/// Also checks that a run that is stopped ends early, but still heals its faults, reads the final state and writes its
-/// report.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_violation_or_a_broken_contract_fails_a_run_that_was_stopped_early() {
-    let folder = tempfile::tempdir().unwrap();
-    let settings = settings(folder.path(), &[], 600);
-    let mut workloads = rooms();
-    workloads.push(Box::new(Doomed));
-    let (stop, stopped) = watch::channel(false);
-    let history = folder.path().join("history.jsonl");
-    let running = async { run::run(&settings, parts(workloads, &[]).await, stopped).await };
-    let stopping = async {
-        wait_for_traffic(&history).await;
-        stop.send_replace(true);
-    };
-    let (outcome, ()) = tokio::join!(running, stopping);
-    let outcome = outcome.unwrap();
-    assert_eq!(outcome.conclusion, Conclusion::Failed);
-    let failures = outcome.failures.join("\n");
-    assert!(
-        failures.contains("a client of doomed: an answer that breaks the contract"),
-        "{failures}"
-    );
-    assert!(failures.contains("finds found 1 violations"), "{failures}");
-    let html = std::fs::read_to_string(folder.path().join("report.html")).unwrap();
-    assert!(
-        html.contains("something &lt;b&gt; is wrong (event <a href=\"#event-1\">1</a>)"),
-        "{html}"
-    );
-    assert!(html.contains("<pre id=\"event-1\">"));
-}
-
 fn path(path: &Path) -> &str {
     path.to_str().unwrap()
 }
@@ -431,5 +399,37 @@ mod long {
         );
         assert!(!output.stdout.contains("FAILED"), "{}", output.stdout);
         assert!(folder.path().join("report.html").is_file());
+    }
+
+    /// Also checks that a run that is stopped ends early, but still heals its faults, reads the final state and writes its
+    /// report.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_violation_or_a_broken_contract_fails_a_run_that_was_stopped_early() {
+        let folder = tempfile::tempdir().unwrap();
+        let settings = settings(folder.path(), &[], 600);
+        let mut workloads = rooms();
+        workloads.push(Box::new(Doomed));
+        let (stop, stopped) = watch::channel(false);
+        let history = folder.path().join("history.jsonl");
+        let running = async { run::run(&settings, parts(workloads, &[]).await, stopped).await };
+        let stopping = async {
+            wait_for_traffic(&history).await;
+            stop.send_replace(true);
+        };
+        let (outcome, ()) = tokio::join!(running, stopping);
+        let outcome = outcome.unwrap();
+        assert_eq!(outcome.conclusion, Conclusion::Failed);
+        let failures = outcome.failures.join("\n");
+        assert!(
+            failures.contains("a client of doomed: an answer that breaks the contract"),
+            "{failures}"
+        );
+        assert!(failures.contains("finds found 1 violations"), "{failures}");
+        let html = std::fs::read_to_string(folder.path().join("report.html")).unwrap();
+        assert!(
+            html.contains("something &lt;b&gt; is wrong (event <a href=\"#event-1\">1</a>)"),
+            "{html}"
+        );
+        assert!(html.contains("<pre id=\"event-1\">"));
     }
 }

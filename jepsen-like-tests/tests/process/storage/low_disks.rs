@@ -27,35 +27,6 @@ const RELEASE_LIMIT: Duration = Duration::from_secs(50);
 const QUOTA_BYTES: usize = 33 << 20;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_admin_signs_in_and_cleans_up_on_a_low_disk() {
-    let Some(site) = Site::start(1).await else { return };
-    let patch = |path: &str, body| Call::new(Method::PATCH, path).json(&body);
-    let ada = json!({"user": "ada", "password": PASSWORD});
-    site.ask(Call::post("/v1/users", &ada), 201).await;
-    site.ask(Call::post("/v1/matrix", &json!({"server_name": "example.org"})), 202)
-        .await;
-    site.cluster.create_user(1, "bob").await.unwrap();
-    site.leave_free(1, LOW);
-    site.wait_sends_get(1, 507, WAIT_LIMIT).await;
-
-    site.ask(patch("/v1/users/ada", json!({"role": "admin"})), 200).await;
-    let session = site.ask(Call::post("/v1/sessions", &ada), 201).await;
-    let retention = patch("/v1/rooms/hall", json!({"retention": {"messages": 1}}));
-    site.ask(retention.token(session["token"].as_str().unwrap()), 200).await;
-    site.ask(Call::post("/v1/users/bob/sessions", &json!({})), 201).await;
-    quorate(
-        &site.cluster,
-        &["user", "suspend", "bob", "--reason", "fills the disk"],
-        0,
-    )
-    .await;
-    quorate(&site.cluster, &["erase"], 0).await;
-    let login = json!({"type": "m.login.password", "user": "ada", "password": PASSWORD});
-    site.ask(Call::post("/_matrix/client/v3/login", &login), 200).await;
-    site.ask(send(), 507).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deleted_file_leaves_all_disks_and_a_shared_content_stays() {
     let Some(site) = Site::start(3).await else { return };
     site.upload(b"shared").await;
@@ -246,5 +217,34 @@ mod long {
         site.wait_stored(&bytes, false).await;
         let uploaded = async || cluster.expect(1, upload(), 201).await;
         eventually("the quota is free", RELEASE_LIMIT, uploaded).await.unwrap();
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn an_admin_signs_in_and_cleans_up_on_a_low_disk() {
+        let Some(site) = Site::start(1).await else { return };
+        let patch = |path: &str, body| Call::new(Method::PATCH, path).json(&body);
+        let ada = json!({"user": "ada", "password": PASSWORD});
+        site.ask(Call::post("/v1/users", &ada), 201).await;
+        site.ask(Call::post("/v1/matrix", &json!({"server_name": "example.org"})), 202)
+            .await;
+        site.cluster.create_user(1, "bob").await.unwrap();
+        site.leave_free(1, LOW);
+        site.wait_sends_get(1, 507, WAIT_LIMIT).await;
+
+        site.ask(patch("/v1/users/ada", json!({"role": "admin"})), 200).await;
+        let session = site.ask(Call::post("/v1/sessions", &ada), 201).await;
+        let retention = patch("/v1/rooms/hall", json!({"retention": {"messages": 1}}));
+        site.ask(retention.token(session["token"].as_str().unwrap()), 200).await;
+        site.ask(Call::post("/v1/users/bob/sessions", &json!({})), 201).await;
+        quorate(
+            &site.cluster,
+            &["user", "suspend", "bob", "--reason", "fills the disk"],
+            0,
+        )
+        .await;
+        quorate(&site.cluster, &["erase"], 0).await;
+        let login = json!({"type": "m.login.password", "user": "ada", "password": PASSWORD});
+        site.ask(Call::post("/_matrix/client/v3/login", &login), 200).await;
+        site.ask(send(), 507).await;
     }
 }

@@ -174,27 +174,6 @@ async fn an_export_is_imported_once_and_a_dry_run_predicts_it() {
     assert_mentions(&site.import(&[]).await.0, &["messages 0/10/1", "files 0/0/1"]);
 }
 
-/// The admin's quota of files stops the import in its third channel.
-#[tokio::test]
-async fn an_interrupted_import_resumes_and_the_admin_is_in_no_private_room() {
-    let site = start(&["--file-quota", "2"]).await;
-    let password = json!({"user": "admin", "password": "low water mark"});
-    site.call(Call::post("/v1/users", &password), 201).await;
-    let session = site.cluster.expect(1, Call::post("/v1/sessions", &password), 201).await;
-    let session = session.unwrap().json().unwrap();
-    let token = session["token"].as_str();
-    assert_mentions(&site.run(token, &[]).await.stderr, &["only root and admins"]);
-
-    let promote = Call::new(Method::PATCH, "/v1/users/admin").json(&json!({"role": "admin"}));
-    site.call(promote, 200).await;
-    let stopped = site.run(token, &[]).await;
-    assert_eq!(stopped.code, Some(1), "{stopped:?}");
-    assert_mentions(&stopped.stderr, &["again to resume"]);
-    assert_mentions(&site.import(&[]).await.0, &["messages 3/7/1", "files 1/0/1"]);
-    let expected = TRANSCRIPT.replace("(public)", "(public) admin*");
-    assert_eq!(site.transcript().await, expected);
-}
-
 #[tokio::test]
 async fn nothing_is_sent_if_the_export_is_damaged_or_a_private_channel_would_be_public() {
     let site = start(&[]).await;
@@ -401,5 +380,26 @@ mod long {
             );
             assert_eq!(list(&site.get("/v1/users").await["users"]).len(), users);
         }
+    }
+
+    /// The admin's quota of files stops the import in its third channel.
+    #[tokio::test]
+    async fn an_interrupted_import_resumes_and_the_admin_is_in_no_private_room() {
+        let site = start(&["--file-quota", "2"]).await;
+        let password = json!({"user": "admin", "password": "low water mark"});
+        site.call(Call::post("/v1/users", &password), 201).await;
+        let session = site.cluster.expect(1, Call::post("/v1/sessions", &password), 201).await;
+        let session = session.unwrap().json().unwrap();
+        let token = session["token"].as_str();
+        assert_mentions(&site.run(token, &[]).await.stderr, &["only root and admins"]);
+
+        let promote = Call::new(Method::PATCH, "/v1/users/admin").json(&json!({"role": "admin"}));
+        site.call(promote, 200).await;
+        let stopped = site.run(token, &[]).await;
+        assert_eq!(stopped.code, Some(1), "{stopped:?}");
+        assert_mentions(&stopped.stderr, &["again to resume"]);
+        assert_mentions(&site.import(&[]).await.0, &["messages 3/7/1", "files 1/0/1"]);
+        let expected = TRANSCRIPT.replace("(public)", "(public) admin*");
+        assert_eq!(site.transcript().await, expected);
     }
 }

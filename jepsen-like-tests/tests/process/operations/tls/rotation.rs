@@ -196,79 +196,83 @@ impl Site {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_root_token_and_the_authority_change_while_the_cluster_serves() {
-    let site = Site::start().await;
-    let stop = AtomicBool::new(false);
-    let change = async {
-        site.served().await;
-        let term = site.term().await;
-        site.cert(&["--add-authority"]).await;
-        site.distribute(2, &[OLD, NEW]).await;
-        put(&site.file("token"), NEW);
-        let (http, url) = (site.cluster.http(), site.cluster.node(2).url());
-        let follow = async |token| {
-            let opened = Stream::open(http, &url, by(token, Call::get("/v1/rooms/hall/stream"))).await;
-            opened.unwrap().unwrap()
-        };
-        let (mut old, mut new) = (follow(OLD).await, follow(NEW).await);
-        let old = tokio::spawn(async move { while old.next(WAIT_LIMIT).await.unwrap().is_some() {} });
-        let new = tokio::spawn(async move { while new.next(WAIT_LIMIT).await.unwrap().is_some() {} });
-        site.renew(&[1]).await;
-        site.renew(&[2, 3]).await;
-        site.cert(&["--retire-authority"]).await;
-        site.distribute(1, &[NEW]).await;
-        let ended = tokio::time::timeout(WAIT_LIMIT, old).await;
-        ended.expect("the stream of the old token ends").unwrap();
-        site.served().await;
-        assert!(!new.is_finished(), "the stream of the new token goes on");
-        new.abort();
-        let has_ended_links = async || {
-            let logs = NODES.map(|id| site.cluster.node(id).process().log_since(0)).concat();
-            logs.contains("ended the connections of an authority")
-                .then_some(())
-                .ok_or(logs)
-        };
-        eventually("old links end", WAIT_LIMIT, has_ended_links).await.unwrap();
-        assert_eq!(site.term().await, term, "there was an election");
-        stop.store(true, Ordering::Relaxed);
-    };
-    tokio::join!(join_all(NODES.map(|id| site.write(id, &stop))), change);
-    let acknowledged: u64 = site
-        .acknowledged
-        .iter()
-        .map(|count| count.load(Ordering::Relaxed))
-        .sum();
-    let stored = eventually("the room is read", WAIT_LIMIT, async || {
-        let answer = site.send(1, Call::get("/v1/rooms/hall")).await.unwrap();
-        answer.expect_status(200)?.json()
-    });
-    assert_eq!(stored.await.unwrap()["last_seq"], acknowledged);
+mod long {
+    use super::*;
 
-    // Node 3 comes back with its old certificate.
-    let cluster = &site.cluster;
-    cluster.kill(3).await.unwrap();
-    site.install_node("before", 3);
-    let logged = cluster.node(1).process().log_bytes();
-    cluster.restart(3).unwrap();
-    let is_refused = async || {
-        let log = cluster.node(1).process().log_since(logged);
-        (log.contains("refused a peer") && log.contains("unknown issuer"))
-            .then_some(())
-            .ok_or(log)
-    };
-    eventually("node 1 refuses it", WAIT_LIMIT, is_refused).await.unwrap();
-    assert!(
-        site.send(3, Call::get("/livez")).await.is_err(),
-        "clients refuse it too"
-    );
-    site.install_node("office", 3);
-    let is_ready = async || site.send(3, Call::get("/readyz")).await?.expect_status(200);
-    eventually("the new certificate lets it in", WAIT_LIMIT, is_ready)
-        .await
-        .unwrap();
-    for id in NODES {
-        let log = cluster.node(id).process().log_since(0);
-        assert!(!log.contains(OLD) && !log.contains(NEW), "{log}");
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_root_token_and_the_authority_change_while_the_cluster_serves() {
+        let site = Site::start().await;
+        let stop = AtomicBool::new(false);
+        let change = async {
+            site.served().await;
+            let term = site.term().await;
+            site.cert(&["--add-authority"]).await;
+            site.distribute(2, &[OLD, NEW]).await;
+            put(&site.file("token"), NEW);
+            let (http, url) = (site.cluster.http(), site.cluster.node(2).url());
+            let follow = async |token| {
+                let opened = Stream::open(http, &url, by(token, Call::get("/v1/rooms/hall/stream"))).await;
+                opened.unwrap().unwrap()
+            };
+            let (mut old, mut new) = (follow(OLD).await, follow(NEW).await);
+            let old = tokio::spawn(async move { while old.next(WAIT_LIMIT).await.unwrap().is_some() {} });
+            let new = tokio::spawn(async move { while new.next(WAIT_LIMIT).await.unwrap().is_some() {} });
+            site.renew(&[1]).await;
+            site.renew(&[2, 3]).await;
+            site.cert(&["--retire-authority"]).await;
+            site.distribute(1, &[NEW]).await;
+            let ended = tokio::time::timeout(WAIT_LIMIT, old).await;
+            ended.expect("the stream of the old token ends").unwrap();
+            site.served().await;
+            assert!(!new.is_finished(), "the stream of the new token goes on");
+            new.abort();
+            let has_ended_links = async || {
+                let logs = NODES.map(|id| site.cluster.node(id).process().log_since(0)).concat();
+                logs.contains("ended the connections of an authority")
+                    .then_some(())
+                    .ok_or(logs)
+            };
+            eventually("old links end", WAIT_LIMIT, has_ended_links).await.unwrap();
+            assert_eq!(site.term().await, term, "there was an election");
+            stop.store(true, Ordering::Relaxed);
+        };
+        tokio::join!(join_all(NODES.map(|id| site.write(id, &stop))), change);
+        let acknowledged: u64 = site
+            .acknowledged
+            .iter()
+            .map(|count| count.load(Ordering::Relaxed))
+            .sum();
+        let stored = eventually("the room is read", WAIT_LIMIT, async || {
+            let answer = site.send(1, Call::get("/v1/rooms/hall")).await.unwrap();
+            answer.expect_status(200)?.json()
+        });
+        assert_eq!(stored.await.unwrap()["last_seq"], acknowledged);
+
+        // Node 3 comes back with its old certificate.
+        let cluster = &site.cluster;
+        cluster.kill(3).await.unwrap();
+        site.install_node("before", 3);
+        let logged = cluster.node(1).process().log_bytes();
+        cluster.restart(3).unwrap();
+        let is_refused = async || {
+            let log = cluster.node(1).process().log_since(logged);
+            (log.contains("refused a peer") && log.contains("unknown issuer"))
+                .then_some(())
+                .ok_or(log)
+        };
+        eventually("node 1 refuses it", WAIT_LIMIT, is_refused).await.unwrap();
+        assert!(
+            site.send(3, Call::get("/livez")).await.is_err(),
+            "clients refuse it too"
+        );
+        site.install_node("office", 3);
+        let is_ready = async || site.send(3, Call::get("/readyz")).await?.expect_status(200);
+        eventually("the new certificate lets it in", WAIT_LIMIT, is_ready)
+            .await
+            .unwrap();
+        for id in NODES {
+            let log = cluster.node(id).process().log_since(0);
+            assert!(!log.contains(OLD) && !log.contains(NEW), "{log}");
+        }
     }
 }

@@ -22,45 +22,6 @@ pub(super) fn backup_name(stdout: &str) -> String {
     printed["backup"].as_str().unwrap().to_owned()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn backups_under_any_prefix_are_found_also_where_the_last_release_put_them() {
-    let (cluster, store) = start().await;
-    let destination = "s3://backups/café ~1/[50%]";
-    let escaped = store.root.join("backups/caf%C3%A9 %7E1/%5B50%25%5D");
-    let old = ["backup", "create", path_str(&escaped), "--output", "json"];
-    let first = backup_name(&quorate(&cluster, &old, 0).await.stdout);
-    cluster.create_room(1, "later").await.unwrap();
-    let second = backup_name(&quorate(&cluster, &old, 0).await.stdout);
-    // The previous release did not find its earlier backups under a prefix with special characters. With a wrong clock,
-    // it could therefore give a backup a name that sorts out of order.
-    let misnamed = "quorate-20550505T050505Z";
-    std::fs::rename(escaped.join(first), escaped.join(misnamed)).unwrap();
-
-    let verify = ["backup", "verify", destination, "--output", "json"];
-    assert_eq!(backup_name(&store.quorate(&cluster, &verify, 0).await.stdout), second);
-    let data = cluster.folder().join("restored");
-    let restore = [
-        "backup",
-        "restore",
-        destination,
-        misnamed,
-        "--data-dir",
-        path_str(&data),
-    ];
-    store.quorate(&cluster, &restore, 0).await;
-
-    let create = ["backup", "create", destination, "--keep", "2", "--output", "json"];
-    let third = backup_name(&store.quorate(&cluster, &create, 0).await.stdout);
-    assert_eq!(backup_name(&store.quorate(&cluster, &verify, 0).await.stdout), third);
-    let folders = [
-        escaped.join(misnamed),
-        escaped.join(second),
-        store.root.join("backups/café ~1/[50%]").join(third),
-    ];
-    let are_whole = folders.map(|folder| folder.join("manifest.json").exists());
-    assert_eq!(are_whole, [false, true, true]);
-}
-
 mod long {
     use super::*;
 
@@ -113,5 +74,44 @@ mod long {
         let made = cli::run(create, 3 * WAIT_LIMIT).await.unwrap();
         assert_eq!(made.code, Some(0), "{made:?}");
         store.quorate(&cluster, &["backup", "verify", DESTINATION], 0).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn backups_under_any_prefix_are_found_also_where_the_last_release_put_them() {
+        let (cluster, store) = start().await;
+        let destination = "s3://backups/café ~1/[50%]";
+        let escaped = store.root.join("backups/caf%C3%A9 %7E1/%5B50%25%5D");
+        let old = ["backup", "create", path_str(&escaped), "--output", "json"];
+        let first = backup_name(&quorate(&cluster, &old, 0).await.stdout);
+        cluster.create_room(1, "later").await.unwrap();
+        let second = backup_name(&quorate(&cluster, &old, 0).await.stdout);
+        // The previous release did not find its earlier backups under a prefix with special characters. With a wrong clock,
+        // it could therefore give a backup a name that sorts out of order.
+        let misnamed = "quorate-20550505T050505Z";
+        std::fs::rename(escaped.join(first), escaped.join(misnamed)).unwrap();
+
+        let verify = ["backup", "verify", destination, "--output", "json"];
+        assert_eq!(backup_name(&store.quorate(&cluster, &verify, 0).await.stdout), second);
+        let data = cluster.folder().join("restored");
+        let restore = [
+            "backup",
+            "restore",
+            destination,
+            misnamed,
+            "--data-dir",
+            path_str(&data),
+        ];
+        store.quorate(&cluster, &restore, 0).await;
+
+        let create = ["backup", "create", destination, "--keep", "2", "--output", "json"];
+        let third = backup_name(&store.quorate(&cluster, &create, 0).await.stdout);
+        assert_eq!(backup_name(&store.quorate(&cluster, &verify, 0).await.stdout), third);
+        let folders = [
+            escaped.join(misnamed),
+            escaped.join(second),
+            store.root.join("backups/café ~1/[50%]").join(third),
+        ];
+        let are_whole = folders.map(|folder| folder.join("manifest.json").exists());
+        assert_eq!(are_whole, [false, true, true]);
     }
 }
