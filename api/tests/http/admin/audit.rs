@@ -282,6 +282,24 @@ async fn a_search_in_the_rooms_of_others_is_audited() {
     }
 }
 
+/// The answer tells whether the fingerprint of a guessed text fits the message or its original.
+#[tokio::test]
+async fn a_refused_restore_of_a_forward_counts_as_a_read_of_both_rooms() {
+    for (room, original) in [("hall", "den"), ("den", "hall")] {
+        let node = Node::with_fixtures().await;
+        node.send_messages("hall", &["look"]).await;
+        node.send_messages("den", &["secret"]).await;
+        enable_audit(&node);
+        let guess = json!({"original": {"room": original, "seq": 1}, "known": ["0"]});
+        let path = format!("/v1/rooms/{room}/messages/1/restore-forward");
+        node.post(&path, guess).await.expect(409);
+        assert_eq!(
+            wait_for_records(&node, AuditAction::ReadRoom).await,
+            ["room.read Done by root [Room(\"den\")]"]
+        );
+    }
+}
+
 /// With the audit log off, the node makes no look-ups for auditing, and puts no client addresses into the Raft log.
 #[tokio::test]
 async fn without_an_audit_nothing_is_noted() {

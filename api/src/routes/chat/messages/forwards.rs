@@ -3,9 +3,10 @@
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_service::replica::Level;
 use quorate_state_machine::chat::messages::forwards::ForwardMessage;
 use quorate_state_machine::chat::messages::forwards::reading::{GetForwarded, Original};
-use quorate_state_machine::chat::messages::forwards::restoring::{FINGERPRINTS_MAX, RestoreForward};
+use quorate_state_machine::chat::messages::forwards::restoring::{FINGERPRINTS_MAX, RestoreForward, RoomsReadAsAdmin};
 use quorate_state_machine::engine::apply::SendResponse;
 use quorate_state_machine::{Code, Command, Revision, Seq};
 use serde::Deserialize;
@@ -16,7 +17,7 @@ use crate::http::json::{OnlyObject, non_null};
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
-use crate::http::request::Call;
+use crate::http::request::{Call, WriteIntent};
 use crate::http::sending::{self, MessagesToSend};
 use crate::render::files;
 use crate::render::time::format_ms;
@@ -46,7 +47,8 @@ pub(crate) fn routes(table: Table) -> Table {
             Operation::new(wire::RESTORE_FORWARD, "Make an imported message a forward again")
                 .description(
                     "For admins. `quorate backup restore --room` calls it. Returns 409 if the forward would show \
-                     anything that the fingerprints do not name. Does nothing if the message has an original already.",
+                     anything that the fingerprints do not name. Does nothing if the message has an original already. \
+                     The audit counts each call as a read of both rooms.",
                 )
                 .no_content()
                 .errors(&[Code::Forbidden, Code::Conflict]),
@@ -104,8 +106,24 @@ async fn restore(call: Call) -> Result<Response, Problem> {
         original: original.map(|(room, seq)| (room, seq, Revision(body.text_rev))),
         known: body.known.0,
     };
-    let committed = call.write_checked(call.write_intent()?, command).await?;
+    let intent = call.write_intent()?;
+    audit_reads(&call, &intent, &command).await?;
+    let committed = call.write_checked(intent, command).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+/// Notes the rooms about whose messages the answer tells something. A refusal is left to the command.
+async fn audit_reads(call: &Call, intent: &WriteIntent, command: &RestoreForward) -> Result<(), Problem> {
+    if let (true, Ok(caller)) = (call.app.replica.is_audited(), intent.caller()) {
+        let (path, question) = (call.path_and_query(), RoomsReadAsAdmin(command.clone()));
+        let asked = call
+            .app
+            .query(path, &caller, question, Level::Linearizable, intent.deadline());
+        for room in asked.await?.unwrap_or_default() {
+            call.app.audit.note_read(call, caller.clone(), Some(room));
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn room_and_seq(message: wire::MessagePlace) -> Result<(String, Seq), Problem> {

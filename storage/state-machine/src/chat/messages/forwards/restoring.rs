@@ -1,7 +1,10 @@
 //! Makes an imported message a forward again, when one room is restored from a backup.
 //!
-//! The copy gets a new reference, so it still goes with its original. The caller must prove that they know all that it
-//! will show. So an admin reads nothing new through it, and another message in the original's place is never shown.
+//! The copy gets a new reference, so it still goes with its original. The caller names fingerprints of all that it will
+//! show, so another message in the original's place is never shown.
+//!
+//! The answer tells whether a fingerprint fits. So the caller must be allowed to read both messages, and each attempt
+//! counts as a read of their rooms: see [`RoomsReadAsAdmin`].
 
 use blake2::{Blake2b256, Digest};
 
@@ -129,6 +132,37 @@ impl Rules for RestoreForward {
     }
 }
 
+/// Lists the rooms that the command reads only by an admin's rights. The node notes them in the audit before it proposes
+/// the command, because a refused command stores nothing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RoomsReadAsAdmin(pub RestoreForward);
+
+impl TypedQuery for RoomsReadAsAdmin {
+    type Answer = Vec<String>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        self.0.clone().check()
+    }
+
+    fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Vec<String>, Stop> {
+        let mut rooms = Vec::new();
+        for name in [&self.0.room]
+            .into_iter()
+            .chain(self.0.original.as_ref().map(|it| &it.0))
+        {
+            let is_readable = split_fatal(read.accessible_room(who, name))?.is_ok();
+            if who.used_admin_access.take() && is_readable {
+                rooms.push(name.clone());
+            }
+        }
+        Ok(rooms)
+    }
+}
+
 impl RestoreForward {
     /// Returns whether the forward shows only what the caller knows. If not, the refusal undoes all writes.
     fn link_original<V: View>(&self, context: &mut Context<'_, V>, forward: (RoomId, Seq)) -> Result<bool, Fatal> {
@@ -136,15 +170,12 @@ impl RestoreForward {
             return Ok(true);
         };
         let read = context.read();
-        let Some(room) = read.room_named(&name)?.map(|found| found.room) else {
-            return Ok(false);
+        let find = || {
+            let found = read.accessible_room(&context.caller, &name)?;
+            let row = read.require_message(&context.caller, &found, &name, seq)?;
+            Forwardable::new(&read, (found.room, row), seq)
         };
-        let row = read.unrestricted().row(at::Message { room, seq })?;
-        let original = match row.filter(|_| (room, seq) != forward) {
-            Some(row) => split_fatal(Forwardable::new(&read, (room, row), seq))?.ok(),
-            None => None,
-        };
-        let Some(original) = original else {
+        let Some(original) = split_fatal(find())?.ok().filter(|it| it.at != forward) else {
             return Ok(false);
         };
         let mut reference = ForwardRow::of(&original, context.rev)?;
