@@ -3,6 +3,7 @@
 //! Programs of 0.2.0 read both from the attributes, and that release stored them there. So each value is stored under
 //! its attribute while the app leaves that name and the space free. Otherwise the row's `node_data` has it. That is a
 //! JSON object with the same names, in which null says that the nodes have no value and the attribute is the app's.
+//! It also says whether a moderator has removed the preview. No patch reaches that mark.
 
 use serde_json::Value;
 
@@ -18,6 +19,7 @@ use crate::limits::MESSAGE_ATTRIBUTES_BYTES_MAX;
 pub(crate) const HTML: &str = "matrix_html";
 /// The revision of the message's preview, or `false` if the message must get none.
 pub(crate) const PREVIEW: &str = "link_preview";
+const PREVIEW_FORBIDDEN: &str = "preview_forbidden";
 const NULL: &str = "null";
 
 /// The fields of a message that may hold the nodes' values.
@@ -46,9 +48,13 @@ impl<'a> Stored<'a> {
     }
 
     pub(crate) fn refuses_preview(self) -> bool {
-        [self.attributes, self.node_data]
-            .into_iter()
-            .any(|all| find(all, PREVIEW) == Some("false"))
+        let is_false = |all| find(all, PREVIEW) == Some("false");
+        is_false(self.attributes) || is_false(self.node_data) || self.is_preview_forbidden()
+    }
+
+    /// Returns whether somebody other than the sender has removed the preview.
+    pub(crate) fn is_preview_forbidden(self) -> bool {
+        find(self.node_data, PREVIEW_FORBIDDEN).is_some()
     }
 
     /// Returns the nodes' value as JSON.
@@ -92,6 +98,7 @@ pub(crate) struct Parts {
     attributes: Option<String>,
     html: Option<String>,
     preview: Option<String>,
+    is_preview_forbidden: bool,
 }
 
 impl Parts {
@@ -111,6 +118,7 @@ impl Parts {
             attributes: row.attributes.clone(),
             html: stored.value(HTML).map(str::to_owned),
             preview: stored.value(PREVIEW).map(str::to_owned),
+            is_preview_forbidden: stored.is_preview_forbidden(),
         };
         for (name, is_set) in [(HTML, parts.html.is_some()), (PREVIEW, parts.preview.is_some())] {
             if is_set && find(stored.node_data, name).is_none() {
@@ -130,6 +138,10 @@ impl Parts {
 
     pub(crate) fn set_preview(&mut self, value: &Value) {
         self.preview = (!value.is_null()).then(|| value.to_string());
+    }
+
+    pub(crate) fn forbid_preview(&mut self) {
+        self.is_preview_forbidden = true;
     }
 
     /// Applies an app's patch. Under a name that the app has not used, null removes the nodes' value as in 0.2.0. The
@@ -164,7 +176,7 @@ impl Parts {
 
     /// Puts a value of the nodes into the attributes only if these then have at most `bytes_max` bytes.
     pub(super) fn store_within(self, row: &mut MessageRow, bytes_max: usize) -> Result<(), Fatal> {
-        let (mut attributes, mut node_data) = (self.attributes, None);
+        let (mut attributes, mut fields) = (self.attributes, Vec::new());
         for (name, value) in [(PREVIEW, self.preview), (HTML, self.html)] {
             let apart = match (find(attributes.as_deref(), name), value) {
                 (None, Some(value)) => {
@@ -182,12 +194,14 @@ impl Parts {
                 (_, None) => continue,
             };
             // A merge would leave out null. The names are in the canonical order.
-            node_data = Some(match node_data {
-                None => format!("\"{name}\":{apart}"),
-                Some(first) => format!("{first},\"{name}\":{apart}"),
-            });
+            fields.push(format!("\"{name}\":{apart}"));
         }
-        (row.attributes, row.node_data.0) = (attributes, node_data.map(|fields| format!("{{{fields}}}")));
+        fields.extend(
+            self.is_preview_forbidden
+                .then(|| format!("\"{PREVIEW_FORBIDDEN}\":true")),
+        );
+        row.attributes = attributes;
+        row.node_data.0 = (!fields.is_empty()).then(|| format!("{{{}}}", fields.join(",")));
         Ok(())
     }
 

@@ -87,7 +87,8 @@ impl TypedQuery for GetLinkPreview {
     }
 }
 
-/// Removes a message's preview, and prevents later ones. For those who may redact the message.
+/// Removes a message's preview, and prevents later ones. For those who may redact the message. From version 7 on, the
+/// sender can undo only their own removal.
 ///
 /// ```script
 /// raise-version 6
@@ -132,8 +133,15 @@ impl Rules for RemoveLinkPreview {
         let mut row = read.require_message(who, &found, &self.room, seq)?;
         RoomAccess::of(&read, who, &self.room, &found)?.check_redact(row.sender == who.id)?;
         check_conditions(context, (found.room, seq), &row)?;
-        if may_have_link(&row, context.version) && !is_unwanted(&row) {
+        let forbids =
+            context.version >= APPS_ATTRIBUTES && row.sender != who.id && !Stored::of(&row).is_preview_forbidden();
+        if may_have_link(&row, context.version) && (forbids || !is_unwanted(&row)) {
             set_state(&mut row, &Value::Bool(false), context.version)?;
+            if forbids {
+                let mut parts = Parts::of(&row)?;
+                parts.forbid_preview();
+                parts.store(&mut row)?;
+            }
             edits::store_amended(context, found.room, seq, row)?;
             context.delete(at::LinkPreview { room: found.room, seq });
         }
