@@ -33,9 +33,9 @@ impl MessagesToSend {
                 "the fields `sender` and `sent_at` are allowed only in a batch",
             ));
         }
-        if message.html.is_some() || message.assistant.is_some() {
+        if message.html.is_some() || message.assistant.is_some() || message.interrupted {
             return Err(Problem::bad_request(
-                "the fields `html` and `assistant` are allowed only in a batch",
+                "the fields `html`, `assistant` and `interrupted` are allowed only in a batch",
             ));
         }
         check_size(&message)?;
@@ -60,7 +60,8 @@ impl MessagesToSend {
 
     /// Returns whether this is a batch with fields that only an import can set.
     pub(crate) fn has_extras(&self) -> bool {
-        let has_any = |it: &BatchPost| it.html.is_some() || it.assistant.is_some() || !it.buttons.is_empty();
+        let has_any =
+            |it: &BatchPost| it.html.is_some() || it.assistant.is_some() || !it.buttons.is_empty() || it.interrupted;
         self.batch && self.messages.iter().any(has_any)
     }
 
@@ -133,6 +134,7 @@ fn take_extras(message: &mut BatchPost) -> Result<Extras, Problem> {
         html: message.html.take(),
         assistant: assistant.transpose()?,
         buttons: buttons(std::mem::take(&mut message.buttons))?,
+        is_interrupted: message.interrupted,
     })
 }
 
@@ -148,6 +150,7 @@ fn new_message(message: BatchPost) -> Result<NewMessage, Problem> {
         sent_at,
         html: _,
         assistant: _,
+        interrupted: _,
         thread,
         mentions,
         files,

@@ -45,6 +45,10 @@ struct InputLine {
     assistant: Option<String>,
     #[serde(default, deserialize_with = "unless_foreign")]
     buttons: Vec<Button>,
+    #[serde(default, deserialize_with = "unless_foreign")]
+    streaming: bool,
+    #[serde(default, deserialize_with = "unless_foreign")]
+    interrupted: bool,
     preview_rev: Option<u64>,
     /// The ids of files that were uploaded to this cluster. An export's `files` field is ignored, because it may refer
     /// to another cluster.
@@ -169,6 +173,8 @@ impl Format for JsonLines {
         post.files = given.file_ids;
         post.assistant = given.assistant.filter(|name| name.contains(char::is_alphanumeric));
         post.buttons = given.buttons;
+        // Nobody writes on in the copy of a message that was still growing.
+        post.interrupted = (given.streaming || given.interrupted) && given.redacted_at.is_none();
         // Older clusters do not know the field, and take the attribute for the HTML.
         let attributes = post.attributes.as_ref();
         let attribute = attributes.and_then(|all| all.get("matrix_html")?.as_str());

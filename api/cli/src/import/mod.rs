@@ -78,9 +78,9 @@ Examples:
 const JSONL_HELP: &str = "\
 Reads the output of `quorate export`, or any other file with one JSON message per line:
   {\"sender\": \"ada\", \"sent_at\": \"2025-11-03T09:00:00Z\", \"text\": \"hello\"}
-Optional fields are kind, client_id, attributes, html, assistant, buttons, mentions, seq (the
-message's number), reply_to and thread. The fields reply_to and thread hold the seq of an earlier line.
-Missing users are created, and so is the room (as a public room).
+Optional fields are kind, client_id, attributes, html, assistant, buttons, interrupted, mentions, seq
+(the message's number), reply_to and thread. The fields reply_to and thread hold the seq of an earlier
+line. Missing users are created, and so is the room (as a public room).
 
 If you import a room's complete history into an empty room, the messages keep their numbers. A
 redacted message is imported with an empty text, so that later messages keep their numbers. Exports

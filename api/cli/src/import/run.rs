@@ -7,6 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use quorate_client::wire::{BatchPost, NewRoom, Room, RoomKind};
 use quorate_client::{Client, Error, Level, PageFrom};
+use quorate_state_machine::chat::messages::import::EXTRAS;
 use serde::Serialize;
 
 use super::format::Source;
@@ -394,6 +395,10 @@ impl Importer<'_> {
         }
         if batch.messages.is_empty() {
             return Ok(());
+        }
+        // An older cluster would refuse the mark, and with it the export of a release that it can otherwise import.
+        if batch.messages.iter().any(|it| it.interrupted) && self.client.cluster().await?.version < EXTRAS {
+            batch.messages.iter_mut().for_each(|it| it.interrupted = false);
         }
         // The sender of the emptied messages may be missing.
         self.senders.prepare(self.client, &batch.messages).await?;

@@ -107,4 +107,5 @@ pub(super) fn empty(message: &mut BatchPost) {
     (message.sender, message.text, message.files) = (Some(ERASED_NAME.to_owned()), String::new(), Vec::new());
     (message.kind, message.client_id, message.attributes, message.mentions) = (None, None, None, None);
     (message.html, message.assistant, message.buttons) = (None, None, Vec::new());
+    message.interrupted = false;
 }

@@ -58,6 +58,8 @@ pub(crate) struct BatchPost {
     pub(crate) html: Option<String>,
     #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) assistant: Option<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) interrupted: bool,
     #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) thread: Option<u64>,
     #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]

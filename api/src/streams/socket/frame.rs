@@ -321,7 +321,7 @@ impl Fields<'_> {
             command: match self.if_unencrypted {
                 Some(true) if outgoing.has_extras() => {
                     return Err(Problem::bad_request(
-                        "html, assistant, buttons: an import cannot depend on encryption",
+                        "html, assistant, buttons, interrupted: an import cannot depend on encryption",
                     ));
                 }
                 Some(true) => IfUnencrypted::around(outgoing.into_command(room)?),

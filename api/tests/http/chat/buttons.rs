@@ -220,6 +220,34 @@ async fn only_an_import_sets_the_assistant_and_its_buttons_reach_the_sender() {
 }
 
 #[tokio::test]
+async fn only_an_import_marks_a_message_as_interrupted() {
+    let (node, _) = asked().await;
+    let half = json!({"text": "Half", "sender": "bob", "sent_at": "2020-01-01T00:00:00Z", "interrupted": true});
+    let (batch, plain) = (format!("{MESSAGES}/batch"), json!({"text": "t", "interrupted": true}));
+    node.post(MESSAGES, plain.clone()).await.expect(400);
+    node.post(&batch, json!({"messages": [plain]})).await.expect(400);
+    ask(&node, "ann", "POST", &batch, json!({"messages": [half]}))
+        .await
+        .expect(403);
+    succeed(&node, "root", "POST", &batch, json!({"messages": [half]})).await;
+    let path = format!("{MESSAGES}/2");
+    let state = async || {
+        let message = get(&node, "ann", &path).await;
+        json!([message["streaming"], message["interrupted"]])
+    };
+    assert_eq!(state().await, json!([false, true]));
+    succeed(
+        &node,
+        "bob",
+        "PATCH",
+        &path,
+        json!({"text": "Whole", "streaming": false}),
+    )
+    .await;
+    assert_eq!(state().await, json!([false, null]));
+}
+
+#[tokio::test]
 async fn labels_and_presses_go_with_their_message_and_presses_with_their_user() {
     for (path, keeps_labels) in [
         (QUESTION, false),

@@ -93,6 +93,24 @@ fn the_assistant_and_the_buttons_are_kept_unless_the_sender_is_erased() {
 }
 
 #[test]
+fn an_unfinished_message_becomes_an_interrupted_one() {
+    for (streaming, interrupted, expected) in [
+        (None, false, false),
+        (Some(false), false, false),
+        (Some(false), true, true),
+        (Some(true), false, true),
+    ] {
+        let given = Message {
+            streaming,
+            interrupted,
+            ..message(1, "half", None)
+        };
+        let sent = file(std::slice::from_ref(&given)).message(1, &json(&given));
+        assert_eq!(sent.expect("a message").interrupted, expected, "{given:?}");
+    }
+}
+
+#[test]
 fn optional_fields_are_kept() {
     let given = Message {
         client_id: Some("c".into()),

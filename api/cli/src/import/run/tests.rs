@@ -14,7 +14,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use super::*;
-use crate::import::irc_sources;
+use crate::import::{irc_sources, jsonl_sources};
 use crate::testing::{self, FakeResponse, refusal};
 
 #[derive(Default)]
@@ -28,6 +28,7 @@ struct State {
     break_after: Option<usize>,
     /// The index of the first batch to refuse. All later batches are refused too.
     refuse_from: Option<usize>,
+    cluster_version: u32,
 }
 
 struct Store {
@@ -109,6 +110,11 @@ fn answer(method: &str, path: &str, body: &[u8], state: &mut State) -> FakeRespo
             };
             (200, serde_json::to_value(page).expect("JSON"))
         }
+        ("GET", "/v1/cluster") => {
+            let cluster = json!({"cluster_id": "c", "version": state.cluster_version, "nodes": [], "leader": 1,
+                                 "term": 1, "failures_tolerated": 0, "changes": []});
+            (200, cluster)
+        }
         ("POST", "/v1/rooms/r/messages/batch") => return batch(body, state),
         ("GET", path) if path.starts_with("/v1/users/") => {
             let user = json!({"user": "", "id": 1, "display_name": "", "created_at": "", "rev": 1});
@@ -151,7 +157,7 @@ fn batch(body: &[u8], state: &mut State) -> FakeResponse {
                 count: 0,
                 edited_at: None,
                 streaming: None,
-                interrupted: false,
+                interrupted: message.interrupted,
                 html: None,
                 preview_rev: None,
                 forward: false,
@@ -213,6 +219,25 @@ async fn the_summary_recommends_an_encoding_only_if_none_was_given() {
             .text();
         assert!(text.contains("replaced"), "{text}");
         assert_eq!(text.contains("--encoding"), encoding.is_none(), "{text}");
+    }
+}
+
+#[tokio::test]
+async fn an_unfinished_message_is_marked_only_in_a_cluster_that_knows_the_mark() {
+    let directory = TempDir::new().expect("a directory");
+    let line = br#"{"sender":"root","sent_at":"2026-01-02T03:04:05Z","text":"half","streaming":true}"#;
+    let path = file(&directory, "r.jsonl", &[line, &b"\n"[..]].concat());
+    for (version, expected) in [(6, false), (7, true)] {
+        let store = Store::start().await;
+        store.set(|state| state.cluster_version = version);
+        let (client, mut sources) = (
+            testing::client(&store.url),
+            jsonl_sources(&path, None).expect("a source"),
+        );
+        import(&client, "r", &mut sources, 10, Options::default())
+            .await
+            .expect("an import");
+        store.set(|state| assert_eq!(state.messages[0].interrupted, expected));
     }
 }
 

@@ -142,7 +142,7 @@ pub struct Message {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool")]
     pub streaming: Option<bool>,
-    /// Whether a streaming message ended because nothing was appended for a minute.
+    /// Whether a streaming message ended because nothing was appended for a minute, or was imported unfinished.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
     /// The name of the assistant that wrote the message for its sender. Only the server and imports set this field.

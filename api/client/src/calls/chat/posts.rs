@@ -203,6 +203,9 @@ pub struct BatchPost {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 10))]
     pub buttons: Vec<Button>,
+    /// Whether it was a streaming message that its writer has not finished. The conditions of `html` apply.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub interrupted: bool,
     /// The seq of a thread's root message, to send this message as a reply in that thread. Such a reply cannot mention
     /// `"room"`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
@@ -241,6 +244,7 @@ impl From<Post> for BatchPost {
             sent_at: None,
             html: None,
             assistant: None,
+            interrupted: false,
             buttons,
             thread,
             mentions,

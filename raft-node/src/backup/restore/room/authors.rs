@@ -49,6 +49,7 @@ impl Authors {
             message.redacted_at_ms.get_or_insert(message.sent_at_ms);
             (message.node_data.0, message.assistant.0) = (None, None);
             message.buttons.0.clear();
+            message.streaming = Default::default();
             message.files.0.clear();
         }
     }
@@ -226,6 +227,7 @@ fn with_id_suffix(name: &str, id: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use quorate_state_machine::chat::streaming::Streaming;
     use quorate_state_machine::engine::codec::Since;
     use quorate_state_machine::{Revision, Seq, names};
     use serde_json::json;
@@ -257,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_has_the_assistant_and_the_buttons_unless_its_sender_is_erased() {
+    fn a_line_has_the_extras_of_its_message_unless_the_sender_is_erased() {
         let mut message = Message {
             room: "den".to_owned(),
             seq: Seq(1),
@@ -276,7 +278,7 @@ mod tests {
             mentions: Since(None),
             count: Since(0),
             files: Since::default(),
-            streaming: Since::default(),
+            streaming: Since(Streaming::Running),
             has_edited_extras: Since(false),
             is_forward: Since(false),
             assistant: Since(Some("Tea".to_owned())),
@@ -286,13 +288,13 @@ mod tests {
         };
         let extras = |message: &Message| {
             let line = line(message, message.sender.clone(), Vec::new()).expect("a line");
-            json!([line["assistant"], line["buttons"]])
+            json!([line["assistant"], line["buttons"], line["interrupted"]])
         };
-        assert_eq!(extras(&message), json!(["Tea", [{"id": "a", "label": "b"}]]));
+        assert_eq!(extras(&message), json!(["Tea", [{"id": "a", "label": "b"}], true]));
         let mut authors = Authors::default();
         authors.erased.insert((7, "bob".to_owned()));
         authors.apply_erasures(&mut message);
-        assert_eq!(extras(&message), json!([null, null]));
+        assert_eq!(extras(&message), json!([null, null, null]));
     }
 
     #[test]

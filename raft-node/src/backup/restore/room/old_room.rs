@@ -10,6 +10,7 @@ use quorate_cli::terminal::exit::Failure;
 use quorate_client::wire;
 use quorate_state_machine::chat::history::hidden::readable_parts;
 use quorate_state_machine::chat::rooms::listing::is_kept_unlisted;
+use quorate_state_machine::chat::streaming::Streaming;
 use quorate_state_machine::matrix::{Protection, protection_of};
 use quorate_state_machine::moderation::bans::ListBans;
 use quorate_state_machine::moderation::later_exclusions::LaterExclusions;
@@ -254,6 +255,8 @@ pub(super) fn line(message: &Message, sender: String, file_ids: Vec<String>) -> 
     set("assistant", message.assistant.0.clone().map(Value::from));
     let buttons = quorate_api::render_buttons(&message.buttons.0);
     set("buttons", (!buttons.is_empty()).then(|| json!(buttons)));
+    let is_unfinished = matches!(message.streaming.0, Streaming::Running | Streaming::Interrupted(_));
+    set("interrupted", is_unfinished.then_some(true.into()));
     set("preview_rev", message.borrowed().preview_rev().map(|rev| rev.0.into()));
     let redacted_at = message.redacted_at_ms.map(time).transpose()?;
     set("redacted_at", redacted_at.map(Value::from));

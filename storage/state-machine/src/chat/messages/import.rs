@@ -5,10 +5,14 @@ use super::node_data::Parts;
 use super::{SendMessages, safe_html};
 use crate::engine::apply::SendResponse;
 use crate::engine::prelude::*;
+use crate::engine::streaming::Streaming;
 use crate::engine::version::APPS_ATTRIBUTES;
 use crate::fields;
 use crate::limits::MESSAGE_ATTRIBUTES_BYTES_MAX;
 use crate::policy::quota::{self, Quota};
+
+/// The cluster version from which an import can set [`Extras`].
+pub const EXTRAS: u32 = APPS_ATTRIBUTES;
 
 /// Imports a batch. The attributes of a message that is given its HTML all belong to the app. For admins and root.
 ///
@@ -16,16 +20,16 @@ use crate::policy::quota::{self, Quota};
 /// raise-version 7
 /// create-user ada
 /// @ada create-room den group
-/// @ada ImportMessages den 1 a None None None None None Some 5 true 1 Some <b>a None 0
-/// ImportMessages den 1 a None None None None None None true 1 Some <b>a None 0
-/// ImportMessages den 1 a None None None Some {"matrix_html":"own"} None Some 5 true 1 Some <b>a None 0
+/// @ada ImportMessages den 1 a None None None None None Some 5 true 1 Some <b>a None 0 false
+/// ImportMessages den 1 a None None None None None None true 1 Some <b>a None 0 false
+/// ImportMessages den 1 a None None None Some {"matrix_html":"own"} None Some 5 true 1 Some <b>a None 0 false
 /// get-message den 1
 /// ---
 /// 1 @0 version=7
 /// 2 @1 user ada id=1 rev=1 created_at=0
 /// 3 @2 room den id=1 group rev=2 by=ada members=1 seqs=0..0 created_at=0
 /// 4 @2 refused Forbidden: only admins and root may set the sender or the time of a message
-/// 5 @2 refused BadRequest: html, assistant, buttons: only a message in a batch that has `sent_at` can have them
+/// 5 @2 refused BadRequest: html, assistant, buttons, interrupted: only a message in a batch that has `sent_at` can have them
 /// 6 @3 sent den seqs=1 rev=3
 /// 7 1 root "a" rev=3 at=5 attributes={"matrix_html":"own"} node_data={"matrix_html":"<b>a</b>"}
 /// ```
@@ -45,6 +49,8 @@ pub struct Extras {
     pub assistant: Option<String>,
     /// Their presses go to the sender of the imported message.
     pub buttons: Vec<Button>,
+    /// Whether it was a streaming message that its writer has not finished.
+    pub is_interrupted: bool,
 }
 
 impl Extras {
@@ -63,7 +69,7 @@ impl Extras {
 }
 
 impl Rules for ImportMessages {
-    const PROPERTIES: Properties = Properties::new(APPS_ATTRIBUTES, Guests::Refused);
+    const PROPERTIES: Properties = Properties::new(EXTRAS, Guests::Refused);
     const IN_MATRIX: InMatrix = InMatrix::Changes;
 
     fn audit(&self) -> Audit {
@@ -80,7 +86,8 @@ impl Rules for ImportMessages {
             || self.extras.len() != self.send.messages.len()
             || messages.any(|(message, extras)| !extras.is_empty() && message.sent_at_ms.is_none())
         {
-            let detail = "html, assistant, buttons: only a message in a batch that has `sent_at` can have them";
+            let detail =
+                "html, assistant, buttons, interrupted: only a message in a batch that has `sent_at` can have them";
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         self.extras.iter().try_for_each(Extras::check)?;
@@ -109,6 +116,9 @@ impl Rules for ImportMessages {
                     parts.store(&mut row)?;
                 }
                 row.assistant.0 = extras.assistant;
+                if extras.is_interrupted {
+                    row.streaming.0 = Streaming::Interrupted(row.rev);
+                }
                 buttons::replace(&mut row, &extras.buttons);
                 quota::charge(context, Quota::Bytes, row.buttons.0.len() as u64)?;
                 context.put(at::Message { room, seq }, &row);
