@@ -1,10 +1,13 @@
 //! What each command costs to apply, in rows.
 
+use crate::accounts::issuers::renewal::RenewalStep;
 use crate::chat::mentions::Mentions;
 use crate::chat::messages::clear_text::IfUnencrypted;
 use crate::chat::messages::{NewMessage, SendMessages};
 use crate::lists::commands::Command;
-use crate::matrix::EditKeyBackup;
+use crate::matrix::users::profile_fields::FIELDS_BYTES_MAX;
+use crate::matrix::{DelayedAction, EditKeyBackup, SendDelayed, UpdateDelayed};
+use crate::moderation::reports::subjects::OPEN_REPORTS_MAX;
 
 /// A command that changes one thing, with its caller, its idempotency key, the journal and the audit.
 const PLAIN: usize = 50;
@@ -34,8 +37,8 @@ impl Command {
             Command::SendMessages(it) => of_send(it),
             Command::StartStreaming(it) => 10 + of_send(&it.send),
             Command::SendButtons(it) => 10 + of_send(&it.send),
-            // It reads each message of its chain, and marks the first.
-            Command::ForwardMessage(it) => MEDIUM + of_send(&it.send),
+            // It reads its original, and writes it again with a mark.
+            Command::ForwardMessage(it) => PLAIN + of_send(&it.send),
             Command::ImportMessages(it) => {
                 let amended = it.extras.iter().filter(|extras| !extras.is_empty()).map(|extras| {
                     let labels = extras.buttons.iter().map(|button| 1 + button.options.len());
@@ -54,16 +57,28 @@ impl Command {
                 IfUnencrypted::Schedule(_) => STEP,
             },
             Command::SendEvent(it) => PLAIN + it.estimated_rows(),
+            Command::UpdateDelayed(UpdateDelayed {
+                action: DelayedAction::Send(event),
+                ..
+            })
+            | Command::SendDelayed(SendDelayed {
+                checked: Some(event), ..
+            }) => 2 * PLAIN + event.estimated_rows(),
             Command::CreateMatrixRoom(it) => {
                 MEDIUM + it.events.iter().map(|event| 30 + event.estimated_rows()).sum::<usize>()
             }
             Command::PutRecord(it) => PLAIN + it.value.len() / ROW_BYTES,
             Command::PutUserGroup(it) => PLAIN + it.members.as_ref().map_or(0, Vec::len),
             Command::SignInWithLogin(it) => EVERYDAY + 10 * it.rooms.len(),
+            Command::RenewLogin(it) => match &it.step {
+                RenewalStep::Begin | RenewalStep::Keep(_) => PLAIN,
+                RenewalStep::Vouch(login) => EVERYDAY + 10 * login.rooms.len(),
+                RenewalStep::Refuse | RenewalStep::Stop(_) | RenewalStep::Pause => EVERYDAY,
+            },
             Command::SendToDevices(it) => {
                 let devices = it.messages.values().flat_map(|to| to.keys());
                 let copies: usize = devices.map(|id| if id == "*" { 5 } else { 1 }).sum();
-                25 + 10 * it.messages.len() + 5 * copies
+                25 + 10 * it.messages.len() + 6 * copies
             }
             Command::UploadKeys(it) => EVERYDAY + 2 * it.one_time.len(),
             Command::ClaimKeys(it) => PLAIN + 8 * it.wanted.len(),
@@ -97,6 +112,10 @@ impl Command {
             Command::MarkImported(_) => EVERYDAY,
             // Each reads all sessions of the user.
             Command::AddKey(_) | Command::RevokeKey(_) | Command::RevokeKeyAndGrants(_) => MEDIUM,
+            // It reads the caller's open reports.
+            Command::ReportSubject(_) => PLAIN + OPEN_REPORTS_MAX,
+            // It parses and writes all fields of the profile.
+            Command::PutProfileField(_) => PLAIN + FIELDS_BYTES_MAX / ROW_BYTES,
             Command::AdvanceRedactions(_) | Command::PutAppService(_) | Command::PutBridge(_) => STEP,
             Command::DeleteUser(_) | Command::EraseUser(_) | Command::Undelete(_) => 3 * STEP,
             Command::EraseMe(_) | Command::AnswerErasureRequest(_) => 3 * STEP,
@@ -136,8 +155,8 @@ fn of_mentions(mentions: &Mentions) -> usize {
     }
 }
 
-/// An edit reads its whole message, and keeps the former text for both APIs. One that mentions the room marks
-/// each member who has read the message.
+/// An edit reads and writes its whole message. For the largest one, that alone takes as long as 64 rows. An edit that
+/// mentions the room marks each member who has read the message.
 fn of_edit(mentions: Option<&Mentions>) -> usize {
     match mentions {
         Some(Mentions::Room) => 3 * STEP,

@@ -5,7 +5,7 @@ use crate::access::roles::RoomAccess;
 use crate::accounts::blocks;
 use crate::chat::checks::{Check, applying, of_all_rooms};
 use crate::chat::messages::forwards::Forwardable;
-use crate::chat::messages::forwards::reading::Original;
+use crate::chat::messages::forwards::reading::{Original, follow};
 use crate::chat::{files, messages, posting};
 use crate::engine::apply::dedup;
 use crate::engine::file_id::FileId;
@@ -127,7 +127,10 @@ impl TypedQuery for PlanChecks {
         }
         let mut forwarded = None;
         if let Some((room, seq)) = self.original.as_ref().filter(|_| new > 0) {
-            let Forwardable { row, inner, .. } = Forwardable::find(read, who, room, *seq)?;
+            let Forwardable {
+                at: (room, seq), row, ..
+            } = Forwardable::find(read, who, room, *seq)?;
+            let (inner, _) = follow(read, read.unrestricted().row(at::Forward { room, seq })?)?;
             let names = files::unpack(&row.files.0)?.into_iter().filter_map(|file| file.name);
             let texts = row.text.into_iter().filter(|text| !text.is_empty()).chain(names);
             let inner = inner.into_iter().flat_map(Original::into_texts);

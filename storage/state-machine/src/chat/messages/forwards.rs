@@ -26,7 +26,7 @@ pub(super) const FORWARDS: u32 = 7;
 /// The most messages that one forward shows: its original, the original of that, and so on. A longer chain is refused.
 const DEPTH_MAX: usize = 4;
 /// The last line of a forward's text, for clients that do not know forwards.
-const LAST_LINE: &str = "[Forwarded message]";
+pub(crate) const LAST_LINE: &str = "[Forwarded message]";
 /// The attributes that say how a text is formatted. Their order is stored, so new ones go last.
 const FORMATS: [(&str, &str); 3] = [("format", "markdown"), ("dialect", "typed"), ("logs", "fenced")];
 
@@ -183,8 +183,8 @@ impl Idempotent for ForwardMessage {
 pub(crate) struct Forwardable {
     pub(crate) at: (RoomId, Seq),
     pub(crate) row: MessageRow,
-    /// What the message shows, if it is a forward itself.
-    pub(crate) inner: Vec<reading::Original>,
+    /// The places of the messages that it shows, if it is a forward itself.
+    pub(crate) inner: Vec<(RoomId, Seq)>,
 }
 
 impl Forwardable {
@@ -209,7 +209,7 @@ impl Forwardable {
         {
             return Err(ChatRefusal::NotForwardable.into());
         }
-        let inner = reading::follow(read, read.unrestricted().row(at::Forward { room, seq })?)?.0;
+        let inner = reading::places(read, (room, seq))?;
         if inner.len() >= DEPTH_MAX {
             return Err(ChatRefusal::ForwardTooDeep.into());
         }
@@ -259,8 +259,9 @@ fn link<V: View>(
     reference: &ForwardRow,
 ) -> Result<(), Fatal> {
     context.put(at::Forward { room, seq }, reference);
-    for shown in original.inner.iter().map(|it| it.at).chain([original.at]) {
-        ending::begin(context, shown, (room, seq))?;
+    ending::begin(context, original.at, original.row)?;
+    for shown in original.inner.into_iter().chain([original.at]) {
+        ending::note_forward(context, shown, (room, seq));
     }
     Ok(())
 }

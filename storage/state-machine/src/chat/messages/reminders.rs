@@ -104,7 +104,7 @@ impl Rules for PutReminder {
 /// A reminder of an earlier reminder leads to that one's message, so that it can be put off any number of times.
 fn subject_of<V: View>(context: &Context<'_, V>, message: Forwardable) -> Result<(RoomId, Seq), Fatal> {
     let (read, who) = (context.read(), &context.caller);
-    if let Some((room, seq)) = message.inner.first().map(|it| it.at)
+    if let Some((room, seq)) = message.inner.first().copied()
         && notes::are_of(&read, message.at.0, who.id)?
         && split_fatal(read_as_user(&read, who, &read.room(room)?.name, seq))?.is_ok()
     {

@@ -79,6 +79,7 @@ fn everyday_commands_are_light() {
         "sign-in ada 1",
         "bus-take g taker=1",
         "invite r ada",
+        "forward r s 1",
         "@ada matrix-member 1 @ada:x join",
     ] {
         assert!(envelope(line).command.cost() < 100, "{line}");

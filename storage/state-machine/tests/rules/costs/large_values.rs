@@ -1,6 +1,7 @@
 //! Tests that large power levels and texts do not make small commands large, and that the rules still read them right.
 
 use quorate_state_machine::engine::keys::Key;
+use quorate_state_machine::limits::{MESSAGE_ATTRIBUTES_BYTES_MAX, TEXT_BYTES_MAX};
 use quorate_state_machine::{Caller, EntryMeta, ListRevisions, Seq, VERSION_MAX};
 use serde_json::{Value, json};
 
@@ -199,4 +200,25 @@ fn changes_of_attributes_store_no_copy_of_the_text() {
         run(&mut world, 0, &send).replayed,
         "a repeated send is compared with the first text"
     );
+}
+
+#[test]
+fn a_forward_reads_its_original_once_and_no_other_message_of_the_chain() {
+    let mut world = room(VERSION_MAX);
+    let (text, attribute) = (
+        "t".repeat(TEXT_BYTES_MAX - 100),
+        "a".repeat(MESSAGE_ATTRIBUTES_BYTES_MAX - 100),
+    );
+    let message_bytes = text.len() + attribute.len();
+    must(&mut world, "@ada send matrix:1 hi");
+    for seq in 1..=4 {
+        must(
+            &mut world,
+            &format!(r#"@ada update matrix:1 {seq} text={text} attributes={{"a":"{attribute}"}}"#),
+        );
+        let forward = format!("@ada forward matrix:1 matrix:1 {seq}");
+        let bytes = work(&world, EntryMeta::default(), &envelope(&forward)).unwrap().bytes;
+        assert!(bytes < 2 * message_bytes + 8000, "{bytes} bytes for a chain of {seq}");
+        must(&mut world, &forward);
+    }
 }

@@ -46,21 +46,29 @@ impl ForwardTaskRow {
     }
 }
 
-/// Notes that a forward of this revision shows the message.
+/// Lets forwards from this revision on show the message. `message` is its present row.
 pub(super) fn begin<V: View>(
     context: &mut Context<'_, V>,
     (room, seq): (RoomId, Seq),
-    (to, forward): (RoomId, Seq),
+    mut message: MessageRow,
 ) -> Result<(), Fatal> {
-    let rev = context.rev;
     if context.read().row(at::Forwarded { room, seq })?.is_none() {
-        context.put(at::Forwarded { room, seq }, &ForwardedRow { since: rev });
-        let mut message = context.read().unrestricted().require(at::Message { room, seq })?;
+        let since = context.rev;
+        context.put(at::Forwarded { room, seq }, &ForwardedRow { since });
         message.is_forwarded.0 = true;
         context.put_invisible(at::Message { room, seq }, &message);
     }
-    context.put(at::ForwardOf { room, seq, to, forward }, &ForwardOfRow(rev));
     Ok(())
+}
+
+/// Notes that a forward of this revision shows the message.
+pub(super) fn note_forward<V: View>(
+    context: &mut Context<'_, V>,
+    (room, seq): (RoomId, Seq),
+    (to, forward): (RoomId, Seq),
+) {
+    let rev = context.rev;
+    context.put(at::ForwardOf { room, seq, to, forward }, &ForwardOfRow(rev));
 }
 
 /// Returns whether a forward of this revision will never show the message again.

@@ -71,15 +71,36 @@ pub(crate) fn follow<V: View + ?Sized>(
     Ok((chain, false))
 }
 
+/// Returns the places of the messages that a message shows. It reads none of them, because each can be large.
+pub(super) fn places<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    (mut room, mut seq): (RoomId, Seq),
+) -> Result<Vec<(RoomId, Seq)>, Fatal> {
+    let mut chain = Vec::new();
+    while chain.len() < DEPTH_MAX
+        && let Some(reference) = read.unrestricted().row(at::Forward { room, seq })?
+        && is_in_force(read, &reference)?
+    {
+        (room, seq) = (reference.room, reference.seq);
+        chain.push((room, seq));
+    }
+    Ok(chain)
+}
+
+/// A deleted room keeps its rows while it can come back.
+fn is_in_force<V: View + ?Sized>(read: &Reader<'_, V>, reference: &ForwardRow) -> Result<bool, Fatal> {
+    Ok(read.has_room(reference.room)? && !ending::has_ended(read, (reference.room, reference.seq), reference.rev)?)
+}
+
 fn original_of<V: View + ?Sized>(read: &Reader<'_, V>, reference: &ForwardRow) -> Result<Option<Original>, Fatal> {
     let (content, &ForwardRow { room, seq, .. }) = (read.unrestricted(), reference);
-    // A deleted room keeps its rows while it can come back, and an erasure takes a while to reach each message.
-    if !read.has_room(room)? || ending::has_ended(read, (room, seq), reference.rev)? {
+    if !is_in_force(read, reference)? {
         return Ok(None);
     }
     let Some(row) = content.row(at::Message { room, seq })? else {
         return Ok(None);
     };
+    // An erasure takes a while to reach each message.
     let (Some(present), false) = (row.text, erased::is_erased(read, row.sender)?) else {
         return Ok(None);
     };
