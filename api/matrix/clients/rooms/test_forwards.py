@@ -45,6 +45,31 @@ def test_the_end_of_the_original_reaches_clients_as_an_edit(end, ada, bob, origi
     assert "Sencha" not in json.dumps(ada.events(room))
 
 
+@pytest.mark.parametrize(
+    "quoted", ["<br />&gt; {}<br />&gt; {}</p>", "</p>\n<blockquote><p>{}<br>{}</p></blockquote>\n"]
+)
+def test_an_edited_comment_keeps_its_html_but_not_the_quotation(quoted, ada, bob, original, room):
+    ok(forward(ada, original, room))
+    sent = bob.last_message(room)
+    body = bob.event(sent)["content"]["body"].replace("Look", "**Look**")
+    comment = "<p><b>Look</b></p><p>[Forwarded message]"
+    html = comment + quoted.format(f"{ada.name} wrote:", "The Sencha has come.")
+    new = {"msgtype": "m.text", "body": body, "format": "org.matrix.custom.html", "formatted_body": html}
+    relation = {"rel_type": "m.replace", "event_id": sent.event_id}
+    ok(ada.matrix.send_event(room, "m.room.message", {**new, "m.new_content": new, "m.relates_to": relation}))
+
+    def shown():
+        return bob.last_event(room)["content"]["m.new_content"].get("formatted_body")
+
+    assert bob.messages(room)[-1]["html"] == f"{comment}</p>"
+    assert shown() == f"{comment}</p><blockquote>{ada.name} wrote:<br>The Sencha<br>has come.</blockquote>"
+    since = bob.sync()["next_batch"]
+    ok(ada.matrix.redact(original))
+    until(lambda: bob.sync(since).get("rooms", {}).get("join", {}).get(room.id))
+    assert shown() == f"{comment}</p><blockquote>The message is no longer available.</blockquote>"
+    assert "Sencha" not in json.dumps([ada.events(room), ada.messages(room)])
+
+
 def test_a_redacted_edit_is_not_replaced_by_another_text(ada, original, room):
     edit = ok(ada.matrix.edit(original, "The Longjing has come."))["event_id"]
     ok(forward(ada, original, room))

@@ -25,12 +25,20 @@ async function checkBothSizes(page, name) {
   await page.setViewportSize(size);
 }
 
-test("/remind understands what people type in Slack, and says what it does not", async () => {
-  const entryPoints = [new URL("../../../sdk/react/src/reminders/parse.ts", import.meta.url).pathname];
+async function importOfReact(path) {
+  const entryPoints = [new URL(`../../../sdk/react/src/${path}`, import.meta.url).pathname];
   const { outputFiles } = await build({ entryPoints, format: "esm", write: false });
-  const { parseReminder } = await import(
-    `data:text/javascript;base64,${Buffer.from(outputFiles[0].contents).toString("base64")}`
-  );
+  return import(`data:text/javascript;base64,${Buffer.from(outputFiles[0].contents).toString("base64")}`);
+}
+
+test("the last line of a forward is hidden in its text and in its HTML", async () => {
+  const { withoutLastLine } = await importOfReact("forwards/mark.ts");
+  const forward = { text: "**Look**\n\n[Forwarded message]", html: "<b>Look</b><p>[Forwarded message]</p>" };
+  assert.deepEqual(withoutLastLine(forward), { text: "**Look**", html: "<b>Look</b>" });
+});
+
+test("/remind understands what people type in Slack, and says what it does not", async () => {
+  const { parseReminder } = await importOfReact("reminders/parse.ts");
   // A Wednesday.
   const now = new Date("2027-01-13T10:00");
   for (const [typed, expected, text = "call Ben"] of [

@@ -68,18 +68,27 @@ pub(super) fn with_assistant(row: &MessageRow, text: &str) -> Option<String> {
 
 /// Puts that line before the text of an edit, and `added` after it. The HTML gets the same, and so stays.
 pub(super) fn add_lines(row: &MessageRow, content: &mut Value, added: &str) {
-    let paragraph = |line: &str| match line.trim_ascii() {
-        "" => String::new(),
-        line => format!("<p>{}</p>", line.replace('&', "&amp;").replace('<', "&lt;")),
-    };
-    // The quotation of a forward has no HTML.
-    let html = content["formatted_body"]
-        .as_str()
-        .filter(|_| row.forward_rev.0.is_none());
-    let first = paragraph(&with_assistant(row, "").unwrap_or_default());
-    let html = html.map(|html| format!("{first}{html}{}", paragraph(added)));
+    let first = as_html(&with_assistant(row, "").unwrap_or_default());
+    let html = content["formatted_body"].as_str();
+    let html = html.map(|html| format!("{first}{html}{}", as_html(added)));
     let text = format!("{}{added}", content["body"].as_str().unwrap_or_default());
     set_formatted(content, &with_assistant(row, &text).unwrap_or(text), html);
+}
+
+/// Turns lines that the nodes add into a quotation of those that begin with `>`, and a paragraph for each other one.
+fn as_html(lines: &str) -> String {
+    let escaped = lines.replace('&', "&amp;").replace('<', "&lt;");
+    let (quoted, others): (Vec<_>, Vec<_>) = escaped.lines().partition(|line| line.starts_with("> "));
+    let quoted: Vec<_> = quoted.iter().map(|line| &line["> ".len()..]).collect();
+    let quotation = (!quoted.is_empty()).then(|| format!("<blockquote>{}</blockquote>", quoted.join("<br>")));
+    let others = others
+        .iter()
+        .map(|line| line.trim_ascii())
+        .filter(|line| !line.is_empty());
+    quotation
+        .into_iter()
+        .chain(others.map(|line| format!("<p>{line}</p>")))
+        .collect()
 }
 
 /// Like [`set_text`], but gives the content this HTML in the format that it has.

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::push_rules::COUNTS;
 use super::rows::{OriginalRow, PublishedRow};
-use super::send::{knocks, nicknames};
+use super::send::{html, knocks, nicknames};
 use super::timeline::Timeline;
 use super::{devices, directory, enable, erasure, ignoring, messages, undo, uploads, users};
 use crate::access::event_ids::{EventId, Point};
@@ -168,7 +168,7 @@ pub(super) fn room_changed<V: View>(
     let in_levels = |row: &RoomRow| (row.posting, row.is_archived, row.members_may);
     if is_native && in_levels(before) != in_levels(after) {
         let users = state_content(&timeline.context.read(), room, POWER_LEVELS)?["users"].take();
-        timeline.put_state(POWER_LEVELS, "", &levels::of_native_room(after, &users))?;
+        timeline.put_native_levels(after, &users)?;
     }
     let [was_read_only, is_read_only] = [before, after].map(|row| row.posting.0.send == Senders::Moderators);
     if !is_native && (before.is_archived.0 || after.is_archived.0) {
@@ -293,7 +293,7 @@ fn before_edit<V: View>(
         return Ok(());
     }
     let original = read.unrestricted().row(at::Original { room, seq })?;
-    let new_content = match &original {
+    let mut new_content = match &original {
         Some(OriginalRow::Event(event)) => {
             let mut content = room_state::parse(&event.content);
             messages::set_text(&mut content, text);
@@ -301,6 +301,9 @@ fn before_edit<V: View>(
         }
         _ => messages::native_contents(&read, room, after, text)?.swap_remove(0),
     };
+    if !keeps_added_lines {
+        html::carry_over(&read, (room, seq), after, &mut new_content)?;
+    }
     let added = messages::added_mentions(&read, (room, seq), after, timeline.context.rev)?;
     if original.is_none() {
         // A phone fetches the message's own event for its notification, so that event gets the whole streamed text.
@@ -416,7 +419,7 @@ impl<V: View> Timeline<'_, '_, V> {
         users::assign(self.context, self.sender)?;
         let creator = room_state::id_of(&self.context.read(), self.sender)?;
         self.put_state(CREATE, "", &json!({ "creator": creator, "room_version": ROOM_VERSION }))?;
-        self.put_state(POWER_LEVELS, "", &levels::of_native_room(row, &json!({})))?;
+        self.put_native_levels(row, &json!({}))?;
         self.put_state(JOIN_RULES, "", &join_rules(row))?;
         self.put_state(HISTORY_VISIBILITY, "", &history_visibility(row))?;
         if !matrix_name(row, true).is_empty() {
@@ -435,6 +438,12 @@ impl<V: View> Timeline<'_, '_, V> {
         }
         publish_if_open(self.context, self.room, row);
         Ok(())
+    }
+
+    fn put_native_levels(&mut self, row: &RoomRow, users: &Value) -> Result<(), Fatal> {
+        let mut content = levels::of_native_room(row, users);
+        super::calls::levels::complete(&self.context.read(), &mut content)?;
+        self.put_state(POWER_LEVELS, "", &content).map(drop)
     }
 
     /// Makes the user's member event and power level agree with the native rows.

@@ -1,7 +1,8 @@
 //! Sends one event of any type. Each kind of event has a file that stores it and runs its native commands.
 
+pub(crate) mod delayed;
 mod gate;
-mod html;
+pub(super) mod html;
 pub(crate) mod knocks;
 mod member;
 mod mentions;
@@ -16,11 +17,12 @@ use serde_json::Value;
 pub(super) use self::member::{invites_to_direct_chat, mark_direct_chat};
 pub(super) use self::message::attach_late_file;
 pub(crate) use self::state::STATE_BYTES_MAX;
+use super::calls::{self, MATRIX_CALLS};
 use super::content::{self, EVENT_BYTES_MAX};
 use super::rows::SentTransactionRow;
 use super::{NativeRoom, devices, uploads, users};
 use crate::access::event_ids::{EventId, Point};
-use crate::access::event_kinds::{CREATE, MEMBER, MESSAGE, POWER_LEVELS, REDACTION};
+use crate::access::event_kinds::{CALL_MEMBER, CREATE, MEMBER, MESSAGE, POWER_LEVELS, REDACTION};
 use crate::access::room_state::{self, Transaction};
 use crate::chat::posting;
 use crate::engine::prelude::*;
@@ -64,7 +66,7 @@ impl SendEvent {
         // A join may accept an invitation's role. It then rewrites the power levels, which can be as large as an event.
         let is_join = self.kind == MEMBER && self.content.contains("\"join\"");
         3000 * usize::from(reaches_members)
-            + 48 * usize::from(is_join)
+            + 48 * usize::from(is_join || self.kind == CALL_MEMBER)
             + text_rows
             + 8 * self.content.matches("\"@").count()
     }
@@ -209,6 +211,9 @@ pub(super) fn store<V: View>(
     transaction: Option<Transaction>,
 ) -> Result<Point, Stop> {
     let (room, mut content) = (event.room, room_state::parse(&event.content));
+    if let (CALL_MEMBER, Some(key), MATRIX_CALLS..) = (event.kind.as_str(), &event.state_key, context.version) {
+        return calls::put(context, room, key, &content);
+    }
     let is_slowed = gate::admit(context, &event, &mut content)?;
     let (first_rev, has_uploads) = (context.rev, uploads::may_be_named_in(event.content.as_bytes()));
     let relation = referrers::relation(room, &content);

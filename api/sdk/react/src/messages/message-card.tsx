@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import { Link } from "../context/navigation.js";
 import { useUi } from "../context/ui.js";
 import { MessageFiles } from "../files/message-files.js";
-import { commentOf } from "../forwards/mark.js";
+import { withoutLastLine } from "../forwards/mark.js";
 import { SenderName, UserAvatar } from "../ui/avatar.js";
 import { isolated } from "../ui/bidi.js";
 import { lazy } from "../ui/lazy.js";
@@ -19,7 +19,7 @@ export function MessageCard({ message }: { message: Message }): ReactNode {
   const note = message.redacted_at !== undefined ? t.removed : isEncrypted(message) ? t.encrypted : undefined;
   // An admin who reads a report may have no access to the room.
   const hasOriginal = message.forward === true && chat.room(message.room) !== undefined;
-  const shown = hasOriginal ? { ...message, text: commentOf(message.text) } : message;
+  const shown = hasOriginal ? withoutLastLine(message) : message;
   return (
     <blockquote className="qr-card">
       <UserAvatar user={message.sender_id} fallback={message.sender} />

@@ -5,7 +5,7 @@ import { Editor } from "../composer/editor.js";
 import { Link } from "../context/navigation.js";
 import { useUi } from "../context/ui.js";
 import { MessageFiles } from "../files/message-files.js";
-import { commentOf } from "../forwards/mark.js";
+import { withoutLastLine } from "../forwards/mark.js";
 import { PersonButton } from "../people/person-button.js";
 import { AssistantMark, UserAvatar } from "../ui/avatar.js";
 import { Icon } from "../ui/icons.js";
@@ -56,9 +56,7 @@ export function Message(properties: MessageProps): ReactNode {
     MessageActions: Actions = MessageActions,
   } = components;
   const hasOriginal = properties.message.state === "sent" && properties.message.forward === true;
-  const message = hasOriginal
-    ? { ...properties.message, text: commentOf(properties.message.text) }
-    : properties.message;
+  const message = hasOriginal ? withoutLastLine(properties.message) : properties.message;
   const isStored = message.state === "sent";
   const isRedacted = isStored && message.redacted_at !== undefined;
   return (

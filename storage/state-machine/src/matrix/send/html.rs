@@ -1,5 +1,7 @@
 //! The HTML of a Matrix message, as `/v1` shows it.
 
+pub(super) mod forwards;
+
 use serde_json::Value;
 
 use super::SendEvent;
@@ -7,10 +9,12 @@ use super::message::is_plain_edit;
 use crate::access::event_ids::Point;
 use crate::access::event_kinds::MESSAGE;
 use crate::access::room_state::{Relation, parse};
-use crate::chat::messages::safe_html;
+use crate::chat::messages::{formatting, safe_html};
 use crate::engine::prelude::*;
 use crate::matrix::rows::OriginalRow;
 use crate::matrix::timeline::related_key;
+
+const BREAKS: [&str; 4] = ["\n", "<br>", "<br/>", "<br />"];
 
 impl SendEvent {
     /// Returns what the HTML of a message or an edit says, if that is more than `text` says.
@@ -62,14 +66,42 @@ pub(super) fn before_edit<V: View + ?Sized>(
     seq: Seq,
     edit: Point,
 ) -> Result<Option<String>, Fatal> {
-    let [from, to] = [Point::START, edit].map(|point| related_key(room, seq, Relation::Edit, point));
+    Ok(content_before(read, room, seq, edit)?.and_then(|content| of_content(&content)))
+}
+
+/// Returns the last content that a message got before this point, unless that is a native first text.
+fn content_before<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    room: RoomId,
+    seq: Seq,
+    end: Point,
+) -> Result<Option<Value>, Fatal> {
+    let [from, to] = [Point::START, end].map(|point| related_key(room, seq, Relation::Edit, point));
     if let Some((_, earlier)) = read.unrestricted().rows(from..to, true, 1)?.pop() {
-        return Ok(of_content(&parse(&earlier.content)["m.new_content"]));
+        return Ok(Some(parse(&earlier.content)["m.new_content"].take()));
     }
     Ok(match read.unrestricted().row(at::Original { room, seq })? {
-        Some(OriginalRow::Event(sent)) if sent.kind == MESSAGE => of_content(&parse(&sent.content)),
+        Some(OriginalRow::Event(sent)) if sent.kind == MESSAGE => Some(parse(&sent.content)),
         _ => None,
     })
+}
+
+/// Gives the content of a native edit the HTML that the message still has, in the form in which its client has sent it.
+pub(in crate::matrix) fn carry_over<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    (room, seq): (RoomId, Seq),
+    row: &MessageRow,
+    content: &mut Value,
+) -> Result<(), Fatal> {
+    if let Some(html) = formatting::html_of(row)
+        && let Some(mut sent) = content_before(read, room, seq, Point::END)?
+        && of_content(&sent) == Some(html)
+    {
+        for key in ["format", "formatted_body"] {
+            content[key] = sent[key].take();
+        }
+    }
+    Ok(())
 }
 
 /// What the nodes add to a text for Matrix clients, which send it back in an edit.
@@ -82,15 +114,17 @@ pub(super) enum Added<'a> {
 
 /// Returns the HTML of a content without the added text. `None` if it has no HTML, or the text cannot be cut out.
 pub(super) fn without(content: &Value, added: Added<'_>) -> Option<String> {
-    let html = content["formatted_body"].as_str()?;
-    let kept = cut(html, added)?;
+    cut_safely(content["formatted_body"].as_str()?, |html| cut(html, added))
+}
+
+fn cut_safely(html: &str, cut: impl Fn(&str) -> Option<String>) -> Option<String> {
+    let kept = cut(html)?;
     // A cut inside a tag could reveal text that checks have not seen.
-    let seen = cut(&safe_html::sanitize(html), added)?;
+    let seen = cut(&safe_html::sanitize(html))?;
     (safe_html::sanitize(&kept) == safe_html::sanitize(&seen)).then_some(kept)
 }
 
 fn cut(html: &str, added: Added<'_>) -> Option<String> {
-    const BREAKS: [&str; 4] = ["\n", "<br>", "<br/>", "<br />"];
     let (Added::Words(words) | Added::LineFrom(words)) = added;
     let Some((mut before, mut after)) = html.split_once(words) else {
         return Some(html.to_owned());

@@ -129,7 +129,8 @@ pub(super) fn send<V: View>(
             }
             if row.forward_rev.0.is_some() {
                 let text = forwards::edited_body(native_text(&content[NEW_CONTENT], context.version));
-                messages::set_text(&mut content[NEW_CONTENT], &text);
+                let html = html::forwards::of_comment(&content[NEW_CONTENT], &text);
+                messages::set_formatted(&mut content[NEW_CONTENT], &text, html);
                 messages::set_text(&mut content, &text);
             }
             let mut update = UpdateMessage::new(room.name.clone(), *seq);
