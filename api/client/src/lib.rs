@@ -55,6 +55,8 @@ pub use heartbeat::{Candidacy, Registration, RenewingLock};
 pub use lock::LockGuard;
 pub use node_at::{node_at, node_at_trusting};
 pub use reading::{Level, PageFrom};
+#[doc(hidden)]
+pub use route::listed::normalize_localhost;
 pub use signature::{BadSignature, HookSecret};
 pub use socket::Socket;
 pub use stream::{Event, EventBody, RoomStream, StreamFrom};

@@ -1,7 +1,7 @@
 //! Chooses the node for the next attempt, based on earlier responses. It does no IO and takes the time as an argument.
 
 pub(crate) mod following;
-mod listed;
+pub(crate) mod listed;
 pub(crate) mod resolver;
 
 use std::time::{Duration, Instant};

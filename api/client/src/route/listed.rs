@@ -85,8 +85,12 @@ impl Node {
 }
 
 /// Treats `localhost` as 127.0.0.1, because people type the name while nodes advertise the address.
+pub fn normalize_localhost(url: &str) -> String {
+    url.replacen("//localhost:", "//127.0.0.1:", 1)
+}
+
 fn is_same_url(one: &str, other: &str) -> bool {
-    let normal = |url| parse_endpoint(url).map(|url| url.replacen("//localhost:", "//127.0.0.1:", 1));
+    let normal = |url| parse_endpoint(url).map(|url| normalize_localhost(&url));
     one == other || matches!((normal(one), normal(other)), (Ok(one), Ok(other)) if one == other)
 }
 

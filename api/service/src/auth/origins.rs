@@ -1,5 +1,6 @@
 //! The origins of the web pages that the cluster trusts.
 
+use quorate_client::normalize_localhost;
 use reqwest::Url;
 
 use crate::service::Service;
@@ -23,11 +24,6 @@ impl Service {
 fn has_origin(urls: &[String], origin: &str) -> bool {
     let mut origins = urls.iter().filter_map(|url| origin_of(url).ok());
     origins.any(|node| normalize_localhost(&node) == normalize_localhost(origin))
-}
-
-/// Treats `localhost` as 127.0.0.1, because people type the name while nodes advertise the address.
-fn normalize_localhost(origin: &str) -> String {
-    origin.replacen("//localhost:", "//127.0.0.1:", 1)
 }
 
 /// Returns the origin of a URL in the form that browsers send.
