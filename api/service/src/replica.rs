@@ -69,6 +69,18 @@ pub trait Replica: Send + Sync + 'static {
         false
     }
 
+    /// Returns the cluster version that this node has applied. By default it is unknown.
+    #[doc(hidden)]
+    fn cluster_version(&self) -> Option<u32> {
+        None
+    }
+
+    /// Returns whether an issuer must be asked about a person. The default is false, so none is asked.
+    #[doc(hidden)]
+    fn has_due_renewals(&self) -> bool {
+        false
+    }
+
     /// Returns whether any check of messages may exist. The default is false, so no message is checked.
     fn has_checks(&self) -> bool {
         false

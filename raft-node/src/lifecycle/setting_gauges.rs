@@ -13,6 +13,7 @@ use crate::settings::InForce;
 
 pub(crate) struct SettingGauges {
     settings: IntGaugeVec,
+    unusable: IntGaugeVec,
     keys: Option<KeyOptions>,
 }
 
@@ -23,6 +24,10 @@ impl SettingGauges {
         for (name, value) in all {
             self.settings.with_label_values(&[name, &value]).set(1);
         }
+        self.unusable.reset();
+        for name in &in_force.unusable {
+            self.unusable.with_label_values(&[name]).set(1);
+        }
     }
 }
 
@@ -31,6 +36,11 @@ pub(crate) fn register(options: &RunOptions, registry: &Registry) -> prometheus:
         "quorate_setting_info",
         "Always 1. The labels are a setting that must be the same on all nodes, and its value. A list is shown as a digest.",
         &["name", "value"],
+    )?;
+    let unusable = registry.gauges(
+        "quorate_setting_unusable",
+        "Always 1. The label is a setting of the cluster that this node cannot use.",
+        &["name"],
     )?;
     root_token::register(registry)?;
     super::watched_files::register(registry)?;
@@ -41,7 +51,11 @@ pub(crate) fn register(options: &RunOptions, registry: &Registry) -> prometheus:
     let wanted = descriptors::required_limit(&Limits::for_connections(options.connections_max));
     registry.gauge("quorate_fds_wanted", help)?.set(gauge(wanted));
     let keys = options.keys.clone();
-    Ok(SettingGauges { settings, keys })
+    Ok(SettingGauges {
+        settings,
+        unusable,
+        keys,
+    })
 }
 
 /// Returns the settings that must be equal on all nodes. Otherwise clients would see different behaviour depending on
@@ -82,6 +96,10 @@ fn shared_settings(in_force: &InForce, keys: Option<&KeyOptions>) -> Vec<(&'stat
         ("turn-url", digest(&turn.urls)),
         ("turn-secret-file (its content)", digest(&turn.secret)),
         ("turn-only", either(turn.is_relay_only, "on", "off")),
+        (
+            "livekit",
+            digest(service.livekit.as_ref().map(|server| server.to_setting())),
+        ),
         ("cors-origin", digest(&accounts.cors_origins)),
         ("trusted-proxy", digest(&accounts.trusted_proxies)),
         ("outgoing-allow", digest(&accounts.outgoing_allowed)),

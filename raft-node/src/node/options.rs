@@ -50,6 +50,7 @@ impl RunOptions {
             config: config.clone(),
             service: self.service.clone(),
             erase_within: self.erase_within,
+            unusable: Vec::new(),
         }
     }
 }

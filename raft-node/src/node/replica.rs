@@ -15,6 +15,7 @@ use quorate_service::replica::{
 };
 use quorate_service::settings::node::NodeSettings;
 use quorate_service::trial;
+use quorate_state_machine::accounts::issuers::renewal;
 use quorate_state_machine::accounts::mail::server::has_mail;
 use quorate_state_machine::backups::{Plan, ScheduleBackups};
 use quorate_state_machine::bus::hooks;
@@ -100,6 +101,16 @@ impl<S: StateStore> Replica for NodeCore<S> {
     fn has_due_messages(&self) -> bool {
         let now_ms = self.subjects.consensus.time.now_ms();
         let any = self.state.read(|view| due::is_any_due(view, SpaceId::MAIN, now_ms));
+        any.unwrap_or_default()
+    }
+
+    fn cluster_version(&self) -> Option<u32> {
+        Some(self.subjects.consensus.version())
+    }
+
+    fn has_due_renewals(&self) -> bool {
+        let now_ms = self.applied.borrow().estimated_ms();
+        let any = self.state.read(|view| renewal::is_any_due(view, SpaceId::MAIN, now_ms));
         any.unwrap_or_default()
     }
 

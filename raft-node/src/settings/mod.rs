@@ -28,6 +28,8 @@ pub struct InForce {
     pub config: Config,
     pub service: ServiceOptions,
     pub erase_within: Duration,
+    /// The names of the cluster's settings that this node neither overrides nor can use.
+    pub unusable: Vec<String>,
 }
 
 /// The parsers of the program's flags, with the settings that this node was given.
@@ -158,6 +160,13 @@ impl<S: StateStore> Settings<S> {
         for (setting, why) in &seen.unused.0 {
             tracing::warn!(setting, why, "this node does not use a setting of the cluster");
         }
+        let is_overridden = |name: &str| {
+            names::group_of(name)
+                .iter()
+                .any(|it| parser.0.own().0.contains_key(*it))
+        };
+        new.unusable
+            .extend(seen.unused.0.keys().filter(|name| !is_overridden(name)).cloned());
         tracing::info!(settings = ?seen.stored, "the settings of the cluster are in force");
         seen.listener.iter().for_each(|listener| listener(&new));
         self.in_force.send_replace(Arc::new(new));

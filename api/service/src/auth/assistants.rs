@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use http::{HeaderMap, HeaderValue, header};
-use quorate_state_machine::accounts::sessions::assistants::GetOwnAssistant;
+use quorate_state_machine::accounts::sessions::assistants::{ASSISTANTS, GetOwnAssistant};
 use quorate_state_machine::{Caller, Code};
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
@@ -45,6 +45,13 @@ pub enum Denied {
 
 /// Returns the origin of `/mcp` and of its OAuth server, or why they are not offered.
 pub fn origin(service: &Service) -> Result<String, &'static str> {
+    if service
+        .replica
+        .cluster_version()
+        .is_some_and(|version| version < ASSISTANTS)
+    {
+        return Err("assistants need cluster version 7: an admin must finish the upgrade of all nodes");
+    }
     let settings = service.settings();
     let origin = settings.public_url.clone();
     let origin = origin.filter(|_| settings.mcp && service.accounts.enforced);

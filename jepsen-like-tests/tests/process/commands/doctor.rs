@@ -192,6 +192,45 @@ mod long {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_doctor_says_why_no_assistant_can_connect() {
+        let folder = tempfile::tempdir().unwrap();
+        let set_own = |variables: &str| std::fs::write(folder.path().join("1"), format!("export {variables}")).unwrap();
+        set_own("QUORATE_CLUSTER_VERSION_MAX=6 QUORATE_MCP=true QUORATE_PUBLIC_URL=https://chat.test");
+        let options = Cluster::options().nodes(1).accounts(true);
+        let cluster = options.binary(&wrapper(folder.path())).start().await.unwrap();
+        let run = async |args: &[&str]| cli::run(cluster.cli(args), WAIT_LIMIT).await.unwrap();
+        let restart_with = async |variables: &str| {
+            cluster.terminate(1, WAIT_LIMIT).await.unwrap();
+            set_own(variables);
+            cluster.restart(1).unwrap();
+            cluster.wait_ready(&[1]).await.unwrap();
+        };
+        let discovery = || Call::get("/.well-known/oauth-protected-resource/mcp");
+        for call in [discovery(), Call::post("/mcp", &json!({}))] {
+            let refused = cluster.expect(1, call, 404).await.unwrap().json().unwrap();
+            assert!(refused.to_string().contains("need cluster version 7"), "{refused}");
+        }
+        let said = run(&["doctor"]).await.stdout;
+        assert!(said.contains("the setting mcp needs cluster version 7"), "{said}");
+
+        restart_with("QUORATE_CLUSTER_VERSION_MAX=7").await;
+        eventually("the cluster stores the settings", WAIT_LIMIT, async || {
+            let set = run(&["setting", "set", "public-url=https://chat.test", "mcp=true"]).await;
+            (set.code == Some(0)).then_some(()).ok_or(set.stderr)
+        })
+        .await
+        .unwrap();
+        cluster.expect(1, discovery(), 200).await.unwrap();
+        let said = run(&["doctor"]).await.stdout;
+        assert!(!said.contains("setting"), "{said}");
+
+        restart_with("QUORATE_PUBLIC_URL=http://chat.test").await;
+        let said = run(&["doctor"]).await.stdout;
+        assert!(said.contains("node 1 cannot use the cluster's setting mcp"), "{said}");
+        assert!(!said.contains("public-url"), "{said}");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn an_admin_gets_the_findings_without_a_majority() {
         let cluster = Cluster::options().start().await.unwrap();
         cluster.create_user(1, "ops").await.unwrap();

@@ -78,7 +78,7 @@ pub(super) fn only_copy_warning(examination: &Examination) -> Option<&'static st
     .into_iter()
     .any(|name| samples(name).next().is_some());
     let voters = cluster.nodes.iter().filter(|node| node.role == "voter").count();
-    (examination.has_accounts() && voters == 1 && !has_backups && !nodes.iter().any(is_trial)).then_some(
+    (examination.is_on_anywhere("auth") && voters == 1 && !has_backups && !nodes.iter().any(is_trial)).then_some(
         "the cluster has one voter and no schedule of backups, so one failed disk can lose its data. Add two voters, \
          or run `quorate backup schedule`",
     )

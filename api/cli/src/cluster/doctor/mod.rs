@@ -2,9 +2,11 @@
 
 mod backups;
 mod bundle;
+mod client_urls;
 mod endpoints;
 mod integrity;
 mod keys;
+mod livekit;
 mod logins;
 mod metrics;
 pub mod restore;
@@ -30,9 +32,10 @@ Examples:
   quorate doctor --bundle report.json   # also writes a file to attach to a bug report
 
 The command looks for nodes that are down, lagging or refused by the cluster. It checks links
-between nodes, clocks, DNS names, open-file limits, root tokens, certificates, disks, uploaded
-files, the audit log and scheduled backups. It also checks that all --endpoints belong to one
-cluster, and that the nodes agree on membership, settings, certificate authorities and versions.
+between nodes, client URLs, clocks, DNS names, open-file limits, root tokens, certificates, disks,
+uploaded files, the audit log, the LiveKit server and scheduled backups. It also checks that all
+--endpoints belong to one cluster, that the nodes can use their settings, and that they agree on
+membership, settings, certificate authorities and versions.
 After a restore, it lists what is still off.
 
 It changes nothing. It reads /metrics from each node, so run it where it can reach the nodes
@@ -70,6 +73,8 @@ struct Examination {
     nodes: Vec<Node>,
     /// The nodes that did not respond to this command, each with the error.
     unreachable: Vec<(u64, String)>,
+    /// Whether the client URL of a node leads to it. A node that examines the others does not try their URLs.
+    client_urls: Vec<(u64, bool)>,
     now: Timestamp,
 }
 
@@ -101,16 +106,17 @@ impl Examination {
             endpoints,
             nodes,
             unreachable,
+            client_urls: Vec::new(),
             now,
         }
     }
 
-    fn has_accounts(&self) -> bool {
+    fn is_on_anywhere(&self, setting: &str) -> bool {
         let mut settings = self
             .nodes
             .iter()
             .flat_map(|node| node.metrics.all("quorate_setting_info"));
-        settings.any(|it| (it.label("name"), it.label("value")) == ("auth", "on"))
+        settings.any(|it| (it.label("name"), it.label("value")) == (setting, "on"))
     }
 }
 
@@ -130,8 +136,11 @@ impl Doctor {
         if let Some(warning) = backups::only_copy_warning(&examination) {
             output.warn("only_copy", warning);
         }
+        if let Some(warning) = client_urls::none_works_warning(&examination) {
+            output.warn("client_urls", warning);
+        }
         // Without accounts, the policy protects nothing. An older node has no advice, and other callers may not read it.
-        if examination.has_accounts()
+        if examination.is_on_anywhere("auth")
             && let Ok(advice) = client.policy_advice().await
         {
             policy_advice::warn(&advice, output);
@@ -160,7 +169,9 @@ async fn examine(client: &Client) -> Result<Examination, Failure> {
     let cluster = super::status::cluster_status(client).await?;
     let ask = async |id| (id, examine_node(client, id).await.map_err(|error| error.to_string()));
     let answers = join_all(cluster.nodes.iter().map(|node| ask(node.id))).await;
-    Ok(Examination::new(cluster, endpoints, answers))
+    let mut examination = Examination::new(cluster, endpoints, answers);
+    examination.client_urls = client_urls::probe(client, &examination).await;
+    Ok(examination)
 }
 
 async fn examine_node(client: &Client, id: u64) -> Result<Node, quorate_client::Error> {

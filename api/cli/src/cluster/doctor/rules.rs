@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 
 use quorate_client::wire::ClusterNode;
+use quorate_state_machine::accounts::sessions::assistants::ASSISTANTS;
 
 use super::backups::{check_backup_steps, check_backups};
+use super::client_urls::check_client_url;
 use super::integrity::{check_integrity, check_skipped, is_quarantined, is_stalled, quarantine_advice};
 use super::keys::{check_shared_keys, check_watched_files};
+use super::livekit::check_livekit;
 use super::logins::check_logins;
 use super::restore::check_restore;
 use super::views::check_views;
@@ -30,6 +33,7 @@ pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
     check_views(examination, &mut found);
     check_voters(examination, &mut found);
     check_settings(examination, &mut found);
+    check_unusable_settings(examination, &mut found);
     check_shared_keys(examination, &mut found);
     check_clock_jump(examination, &mut found);
     check_capacity(examination, &mut found);
@@ -37,10 +41,12 @@ pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
     check_restore(examination, &mut found);
     check_skipped(examination, &mut found);
     check_logins(examination, &mut found);
+    check_livekit(examination, &mut found);
     for member in &examination.cluster.nodes {
         found.node = Some(member.id);
         check_member(examination, member, &mut found);
         if let Some(node) = examination.nodes.iter().find(|node| node.id == member.id) {
+            check_client_url(examination, member, &mut found);
             check_machine(node, &mut found);
             check_root_tokens(node, &mut found);
             check_watched_files(node, &mut found);
@@ -253,6 +259,31 @@ fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings)
             "version",
             format!("the nodes run different versions: {}", differences(&versions)),
             "Finish the upgrade, one node at a time.",
+        );
+    }
+}
+
+/// The nodes may all agree on a setting that has no effect.
+fn check_unusable_settings(examination: &Examination, found: &mut Findings) {
+    let mut unusable = BTreeMap::<&str, Vec<u64>>::new();
+    for node in &examination.nodes {
+        for sample in node.metrics.all("quorate_setting_unusable") {
+            unusable.entry(sample.label("name")).or_default().push(node.id);
+        }
+    }
+    for (name, ids) in unusable {
+        found.add(
+            "setting",
+            format!("{} cannot use the cluster's setting {name}", format_node_ids(&ids)),
+            "`quorate setting list` says why. Mend that, or run `quorate setting unset`.",
+        );
+    }
+    let version = examination.cluster.version;
+    if version < ASSISTANTS && examination.is_on_anywhere("mcp") {
+        found.add(
+            "setting",
+            format!("the setting mcp needs cluster version {ASSISTANTS}, and the cluster is at version {version}"),
+            "Upgrade all nodes, and remove their --cluster-version-max. No assistant can connect until then.",
         );
     }
 }
@@ -492,6 +523,7 @@ mod tests {
             cluster,
             endpoints: Vec::new(),
             unreachable: Vec::new(),
+            client_urls: Vec::new(),
             now: Timestamp::from_second(1_000_000).expect("it is a time"),
         }
     }
@@ -501,6 +533,26 @@ mod tests {
             .into_iter()
             .map(|finding| (&*finding.kind.leak(), finding.node))
             .collect()
+    }
+
+    #[test]
+    fn a_setting_that_no_node_can_use_is_a_finding() {
+        let (unusable, on) = (
+            r#"quorate_setting_unusable{name="mcp"} 1"#,
+            r#"quorate_setting_info{name="mcp",value="on"} 1"#,
+        );
+        for (line, version, is_found) in [(unusable, 7, true), (on, 6, true), (on, 7, false)] {
+            let mut examination = healthy();
+            examination.cluster.version = version;
+            for node in &mut examination.nodes {
+                node.metrics.0.extend(Metrics::parse(line).0);
+            }
+            assert_eq!(
+                kinds(&examination),
+                Vec::from_iter(is_found.then_some(("setting", None))),
+                "{line}"
+            );
+        }
     }
 
     #[test]

@@ -57,7 +57,8 @@ pub(crate) struct WebSettings {
     #[arg(long, env = "QUORATE_MAIL_HIDE_TEXT", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     pub(crate) mail_hide_text: Option<bool>,
-    /// Let people connect assistants, and bots use their keys, at `/mcp`. Requires `--public-url` [default: false]
+    /// Let people connect assistants, and bots use their keys, at `/mcp`. Requires `--public-url` and cluster version 7
+    /// [default: false]
     #[arg(long, env = "QUORATE_MCP", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     pub(crate) mcp: Option<bool>,

@@ -25,6 +25,7 @@ impl Node {
                 config,
                 service: options.service,
                 erase_within: options.erase_within,
+                unusable: Vec::new(),
             },
             stored: Values::default(),
         }
@@ -67,6 +68,7 @@ fn every_setting_changes_what_is_in_force() {
         "turn-url=stun:a.test",
         "turn-url=turn:a.test turn-secret=0123456789abcdef",
         "turn-only=true",
+        "livekit=wss://key:0123456789abcdef0123456789abcdef@a.test",
         "erase-within=1h",
         "journal-age-max-s=9",
         "journal-changes-max=10",
@@ -95,6 +97,12 @@ fn a_wrong_setting_is_refused_with_its_cause() {
         ("turn-url=turn:a.test", "needs turn-secret"),
         ("turn-url=turn:a.test turn-secret=plum", "fewer than 16"),
         ("turn-secret-file=/etc/secret", "never paths"),
+        ("livekit=wss://key:plum@a.test", "fewer than 32"),
+        (
+            "livekit=wss://key:0123456789abcdef0123456789abcdef@a.test",
+            "needs the setting public-url",
+        ),
+        ("livekit-file=/etc/livekit", "never paths"),
         ("auth=open", "belongs to one machine"),
         ("root-token-file=x", "belongs to one machine"),
         ("outgoing-allow=10.0.0.0/8", "belongs to one machine"),
