@@ -77,9 +77,9 @@ OTHER_FILES=(
     'docs/*' CHANGELOG.md CONTRIBUTING.md SECURITY.md deny.toml '.github/*'
     {api,cluster-scripts,jepsen-like-tests,raft-node,storage}/README.md
     'api/tests/mcp-clients/*' cluster-scripts/checks/mcp
-    api/matrix/{'element/*','sytest/*',load.py}
+    api/matrix/{'element/*','element-call/*','sytest/*',load.py}
     jepsen-like-tests/{formats,other-checkers}/'*'
     cluster-scripts/{build-pgo,compare,flamegraph,matrix-load,package,schemathesis,torture,'measure/*','openapi-check/*'}
-    cluster-scripts/checks/{element,matrix-bridge,matrix-rust-sdk,matrix-synapse,package,python-servers,restore,setup}
+    cluster-scripts/checks/{element,element-call,matrix-bridge,matrix-rust-sdk,matrix-synapse,package,python-servers,restore,setup}
     cluster-scripts/checks/{containers,'parts/containers/*','parts/generators/*'}
 )

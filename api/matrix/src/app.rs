@@ -9,10 +9,13 @@ use quorate_service::admission::concurrency::Class;
 use quorate_service::replica::Level;
 use quorate_state_machine::Caller;
 use quorate_state_machine::matrix::{GetMatrix, RoomIndex};
+use tokio::sync::Semaphore;
 
 use crate::app_services::AppServices;
+use crate::delayed::Delays;
 use crate::error::Error;
 use crate::oauth::assistants::clients::Fetches;
+use crate::oauth::device_grant::Polls;
 use crate::push::counts::CountCache;
 use crate::sync::devices::SyncNotes;
 use crate::sync::indexing::INDEXED_ROOMS_MIN;
@@ -25,7 +28,10 @@ pub(crate) struct App {
     pub(crate) counts: Arc<CountCache>,
     pub(crate) sync_notes: SyncNotes,
     pub(crate) app_services: AppServices,
+    pub(crate) delays: Delays,
     pub(crate) document_fetches: Fetches,
+    pub(crate) room_creations: Semaphore,
+    pub(crate) device_polls: Polls,
     /// Set once this node has seen that the API is ready. It never changes.
     server_name: OnceLock<String>,
 }
@@ -39,7 +45,10 @@ impl App {
             counts: Arc::default(),
             sync_notes: SyncNotes::default(),
             app_services: AppServices::default(),
+            delays: Delays::default(),
             document_fetches: Fetches::default(),
+            room_creations: Semaphore::new(crate::rtc::CREATIONS_MAX),
+            device_polls: Polls::default(),
             server_name: OnceLock::new(),
         }
     }

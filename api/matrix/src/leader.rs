@@ -17,6 +17,7 @@ use crate::app_services::transactions;
 use crate::push::badges::{self, Badges};
 use crate::push::counts::CountCache;
 use crate::push::sender;
+use crate::rtc::removal;
 
 /// How often the node checks whether it leads, and which tasks are needed.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -48,6 +49,7 @@ impl Leader {
 struct Tasks {
     term: u64,
     leader: Option<Arc<Leader>>,
+    calls: Option<AbortOnDropHandle<()>>,
     push: Option<[AbortOnDropHandle<()>; 2]>,
     /// The last revision at which nobody had a pusher.
     without_pushers: Revision,
@@ -94,6 +96,7 @@ impl Tasks {
             });
         }
         let Some(leader) = &self.leader else { return Ok(()) };
+        (self.calls).get_or_insert_with(|| AbortOnDropHandle::new(tokio::spawn(removal::run(Arc::clone(leader)))));
         let question = ReadMatrix::new(false, |state| Ok((state.has_pushers()?, state.position)));
         let (has_pushers, position) = query_at_least(replica, question, Level::Local, None).await?;
         if !has_pushers {

@@ -11,6 +11,7 @@
 mod app;
 mod app_services;
 mod call;
+mod delayed;
 mod error;
 mod events;
 mod filter;
@@ -20,6 +21,7 @@ mod middleware;
 mod oauth;
 mod push;
 mod routes;
+mod rtc;
 mod size;
 mod sync;
 mod tokens;

@@ -1,7 +1,7 @@
 //! The table of endpoints. Every other path under `/_matrix` gets 404 `M_UNRECOGNIZED`.
 
 mod account_data;
-mod app_services;
+pub(crate) mod app_services;
 mod create_room;
 mod devices;
 mod directory;
@@ -15,6 +15,7 @@ mod passwords;
 mod profiles;
 mod push_rules;
 mod pushers;
+mod reports;
 mod search;
 mod send;
 mod server;
@@ -36,13 +37,14 @@ use quorate_service::admission::concurrency::Class;
 
 use crate::app::App;
 use crate::middleware::{self, BODY_BYTES_MAX, BULK_BYTES_MAX, Endpoint};
-use crate::{leader, oauth, sync};
+use crate::{delayed, leader, oauth, rtc, sync};
 
 /// The prefixes of each group of paths. Older clients use `r0`.
 const ROOT: &[&str] = &[""];
 const CLIENT: &[&str] = &["/_matrix/client/v3", "/_matrix/client/r0"];
 const CLIENT_V1: &[&str] = &["/_matrix/client/v1"];
 const UNSTABLE: &[&str] = &["/_matrix/client/unstable"];
+const LIVEKIT: &[&str] = &["/_matrix/livekit"];
 const OAUTH: &[&str] = &["/_matrix/oauth"];
 const MEDIA_V1: &[&str] = &["/_matrix/media/v1"];
 const MEDIA: &[&str] = &["/_matrix/client/v1/media", "/_matrix/media/v3", "/_matrix/media/r0"];
@@ -68,12 +70,20 @@ macro_rules! endpoints {
 pub fn router(service: Arc<Service>) -> Router {
     let table = endpoints! {
         ROOT GET "/.well-known/matrix/client" Read server::well_known;
+        ROOT GET "/.well-known/matrix/server" Read server::well_known_server;
         ROOT GET "/.well-known/matrix/support" Read server::support;
         ROOT GET "/_matrix/client/versions" Read server::versions;
         CLIENT GET "/capabilities" Read server::capabilities;
         CLIENT GET "/voip/turnServer" Read server::turn_server;
         CLIENT POST "/user/{user}/filter" Read server::create_filter;
         CLIENT GET "/user/{user}/filter/{filter}" Read server::get_filter;
+
+        CLIENT_V1 GET "/rtc/transports" Read rtc::transports;
+        UNSTABLE GET "/org.matrix.msc4143/rtc/transports" Read rtc::transports;
+        CLIENT_V1 POST "/rtc/livekit/get_token" Wait rtc::token;
+        UNSTABLE POST "/io.element.msc4195/rtc/livekit/get_token" Wait rtc::token;
+        LIVEKIT POST "/get_token" Wait rtc::service_token;
+        LIVEKIT POST "/sfu/get" Wait rtc::legacy_token;
 
         CLIENT GET "/login" Read sessions::login_flows;
         CLIENT POST "/login" Write sessions::login;
@@ -118,6 +128,10 @@ pub fn router(service: Arc<Service>) -> Router {
         OAUTH GET "/authorize" Read oauth::consent::open;
         OAUTH GET "/consent" Read oauth::consent::describe;
         OAUTH POST "/consent" Write oauth::consent::give;
+        OAUTH POST "/device" Read oauth::device_grant::begin;
+        OAUTH GET "/link" Read oauth::device_grant::open;
+        OAUTH GET "/user_code" Read oauth::device_grant::entered;
+        OAUTH POST "/user_code" Write oauth::device_grant::advance;
         OAUTH POST "/token" Write oauth::tokens::grant;
         OAUTH POST "/revoke" Write oauth::tokens::revoke;
         OAUTH GET "/account" Read oauth::account::open;
@@ -134,7 +148,7 @@ pub fn router(service: Arc<Service>) -> Router {
         ROOT POST "/oauth/revoke" Write oauth::tokens::revoke;
 
         CLIENT GET "/devices" | "/devices/{device}" Read devices::get;
-        CLIENT PUT "/devices/{device}" Write devices::rename;
+        CLIENT PUT "/devices/{device}" Write devices::put;
         CLIENT DELETE "/devices/{device}" Write devices::delete_one;
         CLIENT POST "/delete_devices" Write devices::delete_many;
         CLIENT PUT "/sendToDevice/{type}/{transaction}" Write devices::send, BULK_BYTES_MAX;
@@ -196,7 +210,15 @@ pub fn router(service: Arc<Service>) -> Router {
         CLIENT PUT "/rooms/{room}/redact/{event}/{transaction}" Write send::redact;
         CLIENT PUT "/rooms/{room}/state/{type}" | "/rooms/{room}/state/{type}/" | "/rooms/{room}/state/{type}/{*key}"
             Write send::state;
-        CLIENT POST "/rooms/{room}/report/{event}" Write send::report;
+        UNSTABLE PUT "/org.matrix.msc4140/rooms/{room}/delayed_event/{type}/{transaction}" Write send::delayed::put;
+        UNSTABLE GET "/org.matrix.msc4140/delayed_events" Read send::delayed::list;
+        UNSTABLE GET "/org.matrix.msc4140/delayed_events/{delay}" Read send::delayed::get;
+        // A restart waits for the answers of other nodes.
+        UNSTABLE POST "/org.matrix.msc4140/delayed_events/{delay}" | "/org.matrix.msc4140/delayed_events/{delay}/{action}"
+            Wait send::delayed::update;
+        CLIENT POST "/rooms/{room}/report/{event}" Write reports::message;
+        CLIENT POST "/rooms/{room}/report" Write reports::room;
+        CLIENT POST "/users/{user}/report" Write reports::user;
         CLIENT POST "/join/{room}" | "/rooms/{room}/join" Write members::join;
         CLIENT POST "/knock/{room}" Write members::knock;
         CLIENT POST "/rooms/{room}/leave" Write members::leave;
@@ -215,6 +237,7 @@ pub fn router(service: Arc<Service>) -> Router {
 
         CLIENT GET "/profile/{user}" | "/profile/{user}/{field}" Read profiles::get;
         CLIENT PUT "/profile/{user}/{field}" Write profiles::put;
+        CLIENT DELETE "/profile/{user}/{field}" Write profiles::delete;
         CLIENT POST "/user_directory/search" Read profiles::search;
         CLIENT GET "/user/{user}/account_data/{type}" | "/user/{user}/rooms/{room}/account_data/{type}" Read account_data::get;
         CLIENT PUT "/user/{user}/account_data/{type}" | "/user/{user}/rooms/{room}/account_data/{type}" Write account_data::put;
@@ -250,6 +273,9 @@ pub fn router(service: Arc<Service>) -> Router {
     }
     let app = Arc::new(App::new(service));
     tokio::spawn(leader::run(Arc::downgrade(&app)));
+    tokio::spawn(delayed::run(Arc::downgrade(&app)));
+    let gossip = app.service.replica.whispers();
+    tokio::spawn(delayed::restarts::listen(Arc::downgrade(&app), gossip));
     tokio::spawn(sync::indexing::run(Arc::downgrade(&app)));
     routes.into_iter().fold(Router::new(), |router, (path, endpoints)| {
         let route = Arc::new((Arc::clone(&app), path.clone(), endpoints));

@@ -47,6 +47,8 @@ pub struct ServiceOptions {
     #[doc(hidden)]
     pub stored_issuers: BTreeSet<String>,
     pub turn: TurnServers,
+    #[doc(hidden)]
+    pub livekit: Option<crate::livekit::LiveKit>,
     /// Whether the page uses only its own origin, because browsers do not trust the certificates at the nodes' URLs.
     #[doc(hidden)]
     pub hides_node_urls: bool,

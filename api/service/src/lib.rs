@@ -22,6 +22,8 @@ pub mod dispatch;
 pub mod error;
 pub mod files;
 #[doc(hidden)]
+pub mod livekit;
+#[doc(hidden)]
 pub mod mail;
 #[doc(hidden)]
 pub mod markdown;

@@ -33,6 +33,9 @@ pub struct Metrics {
     pub message_cache_bytes: IntGauge,
     matrix_losses: IntCounterVec,
     logins: GaugeVec,
+    livekit: GaugeVec,
+    renewals: GaugeVec,
+    renewal_results: IntCounterVec,
 }
 
 /// Latency buckets in seconds. A write takes an fsync (about 1 ms) and a round trip. A time-out can take up to 60 s.
@@ -83,7 +86,7 @@ impl Metrics {
         let matrix_losses = IntCounterVec::new(
             Opts::new(
                 "quorate_matrix_losses_total",
-                "Matrix to-device messages sent to a full inbox, and times that an application service missed events.",
+                "Matrix to-device messages lost to a full inbox, and times that an application service missed events.",
             ),
             &["what"],
         );
@@ -94,6 +97,28 @@ impl Metrics {
                  issuer or its settings, in seconds since 1970.",
             ),
             &["issuer", "result"],
+        );
+        let renewals = GaugeVec::new(
+            Opts::new(
+                "quorate_login_renewal_timestamp_seconds",
+                "When a renewal at an OpenID Connect issuer last worked, was refused or failed, and when a sign-in for a \
+                 Matrix app last brought a refresh token or lacked one, in seconds since 1970.",
+            ),
+            &["issuer", "result"],
+        );
+        let livekit = GaugeVec::new(
+            Opts::new(
+                "quorate_livekit_failing",
+                "1 at the leader while its requests to the LiveKit server fail.",
+            ),
+            &["reason"],
+        );
+        let renewal_results = IntCounterVec::new(
+            Opts::new(
+                "quorate_login_renewals_total",
+                "Attempts to renew the sessions of Matrix apps at an issuer, by result: worked, refused or failed.",
+            ),
+            &["result"],
         );
         let gauge = |name: &str, help: &str| IntGauge::new(name, help).expect("the name and help are valid");
         let counter = |name: &str, help: &str| IntCounter::new(name, help).expect("the name and help are valid");
@@ -132,9 +157,12 @@ impl Metrics {
             message_cache_bytes: gauge("quorate_http_page_kept_bytes", "Bytes in the message cache."),
             matrix_losses: matrix_losses.expect("the names are valid"),
             logins: logins.expect("the names are valid"),
+            livekit: livekit.expect("the names are valid"),
+            renewals: renewals.expect("the names are valid"),
+            renewal_results: renewal_results.expect("the names are valid"),
             registry,
         };
-        let collectors: [Box<dyn prometheus::core::Collector>; 16] = [
+        let collectors: [Box<dyn prometheus::core::Collector>; 19] = [
             Box::new(metrics.requests.clone()),
             Box::new(metrics.seconds.clone()),
             Box::new(metrics.in_flight.clone()),
@@ -151,7 +179,12 @@ impl Metrics {
             Box::new(metrics.message_cache_bytes.clone()),
             Box::new(metrics.matrix_losses.clone()),
             Box::new(metrics.logins.clone()),
+            Box::new(metrics.livekit.clone()),
+            Box::new(metrics.renewals.clone()),
+            Box::new(metrics.renewal_results.clone()),
         ];
+        // An alert sees the first failure only if the counter began at zero.
+        metrics.renewal_results.with_label_values(&["failed"]).reset();
         for collector in collectors {
             metrics
                 .registry
@@ -172,9 +205,31 @@ impl Metrics {
         self.logins.with_label_values(&[name, result]).set(now.as_secs_f64());
     }
 
+    pub(crate) fn count_renewal(&self, name: &str, result: &str) {
+        self.renewal_results.with_label_values(&[result]).inc();
+        self.note_renewal(name, result);
+    }
+
+    pub(crate) fn note_renewal(&self, name: &str, result: &str) {
+        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        self.renewals.with_label_values(&[name, result]).set(now.as_secs_f64());
+    }
+
     /// Forgets an issuer's failure, because its settings have changed or it is gone.
     pub(crate) fn forget_login_failure(&self, name: &str) {
         drop(self.logins.remove_label_values(&[name, "failed"]));
+        for result in ["failed", "token_missing"] {
+            drop(self.renewals.remove_label_values(&[name, result]));
+        }
+    }
+
+    /// Records why the LiveKit server fails, or that it does not.
+    #[doc(hidden)]
+    pub fn note_livekit_failure(&self, reason: Option<&str>) {
+        self.livekit.reset();
+        if let Some(reason) = reason {
+            self.livekit.with_label_values(&[reason]).set(1.0);
+        }
     }
 
     pub fn record_response(&self, route: &str, method: &str, status: u16, took: Duration) {

@@ -47,6 +47,7 @@ pub(crate) fn room(room: Room) -> Object {
         .optional("archived", room.is_archived.0.then_some(true))
         .optional("listed", room.listed.0)
         .optional("encrypted", room.is_encrypted.0.then_some(true))
+        .optional("matrix_call", room.has_matrix_call.0.then_some(true))
         .optional("group_chat", is_group_chat.then_some(true))
         .optional("members_may", Some(members_may).filter(|may| !may.is_empty()))
 }

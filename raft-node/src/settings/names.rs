@@ -1,6 +1,7 @@
 //! Which settings the cluster can hold, and how they are shown. All others belong to one machine.
 
 use quorate_client::secret;
+use quorate_service::livekit::LiveKit;
 use quorate_state_machine::settings::{ISSUER_PREFIX, Values, has_secret};
 
 /// The settings besides issuers, by the names of their flags. The settings of one group depend on each other, so they
@@ -19,6 +20,7 @@ pub const GROUPS: &[&[&str]] = &[
     &["file-bytes-max"],
     &["file-quota"],
     &["turn-url", TURN_SECRET, "turn-only"],
+    &[LIVEKIT],
     &["erase-within"],
     &["journal-age-max-s"],
     &["journal-changes-max"],
@@ -26,6 +28,8 @@ pub const GROUPS: &[&[&str]] = &[
 pub const PUBLIC_URL: &str = "public-url";
 /// The content of `--turn-secret-file`.
 pub const TURN_SECRET: &str = "turn-secret";
+/// The content of `--livekit-file`.
+pub const LIVEKIT: &str = "livekit";
 /// The keys of a stored issuer that hold the contents of `client_secret_file` and `secret_file`.
 pub const ISSUER_SECRETS: [&str; 2] = ["client_secret", "secret"];
 
@@ -57,6 +61,9 @@ pub(super) fn redacted(name: &str, value: &str) -> String {
         let mut keys: serde_json::Map<_, _> = serde_json::from_str(value).unwrap_or_default();
         keys.retain(|key, _| !ISSUER_SECRETS.contains(&key.as_str()));
         return secret::redact(&serde_json::Value::from(keys).to_string()).into_owned();
+    }
+    if let (LIVEKIT, Ok(server)) = (name, LiveKit::parse(value)) {
+        return server.redacted();
     }
     if has_secret(name) { "(secret)" } else { value }.to_owned()
 }

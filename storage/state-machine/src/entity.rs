@@ -88,6 +88,8 @@ pub struct Room {
     pub is_encrypted: Since<7, bool>,
     #[doc(hidden)]
     pub members_may: Since<7, MembersMay>,
+    #[doc(hidden)]
+    pub has_matrix_call: Since<7, bool>,
 }
 
 /// What a room allows its plain members besides writing. Guests get none of it.

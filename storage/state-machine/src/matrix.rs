@@ -9,6 +9,7 @@
 
 pub(crate) mod account_data;
 pub(crate) mod app_services;
+pub(crate) mod calls;
 pub(crate) mod check_plan;
 mod content;
 pub(crate) mod create;
@@ -44,6 +45,12 @@ pub use self::app_services::{
     Registration, ServiceProgress,
 };
 #[doc(hidden)]
+pub use self::calls::{
+    CallHolder,
+    levels::OpenRoomsToCalls,
+    members::{EndCallMembers, USER_DEVICES_MAX},
+};
+#[doc(hidden)]
 pub use self::check_plan::{PlanTextChecks, TextPlace};
 pub use self::content::EVENT_BYTES_MAX;
 pub use self::create::CreateMatrixRoom;
@@ -56,6 +63,10 @@ pub use self::devices::key_backup::{BackupKey, BackupScope, BackupVersion, EditK
 pub use self::devices::keys::{ClaimKeys, ClaimedKeys, PublicKey, UploadKeys, signed_part};
 #[doc(hidden)]
 pub use self::devices::oauth::assistants::ApproveAssistant;
+#[doc(hidden)]
+pub use self::devices::oauth::user_codes::{
+    AdvanceUserCode, DEVICE_GRANT, DeviceRequest, USER_CODE_TTL_MS, UserAnswer, UserCodeRow, UserCodeStep,
+};
 #[doc(hidden)]
 pub use self::devices::oauth::{AppCode, Approve, FindCode, OAUTH, RedeemCode};
 #[doc(hidden)]
@@ -81,6 +92,11 @@ pub use self::read::{
 pub use self::receipts::PutReadMarkers;
 pub use self::rows::{Membership, Receipt};
 pub use self::send::SendEvent;
+#[doc(hidden)]
+pub use self::send::delayed::{
+    DELAY_MS_MAX, DELAYED_EVENTS, DelayEvent, Delayed, DelayedAction, GRACE_MS, USER_DELAYED_MAX, UpdateDelayed,
+    due::{DelayTimer, DelayTimers, DelayedEntry, GetDueEvent, ListDelayTimers, SendDelayed},
+};
 pub(crate) use self::timeline::expired;
 pub(crate) use self::timeline::former::{FormerStateRow, continue_erasing_former};
 pub use self::uploads::KeepUpload;
@@ -90,6 +106,8 @@ pub use self::uploads::{
     avatars::SetAvatarUri,
     reservations::{FinishUpload, RESERVATION_TTL_MS, ReserveUpload},
 };
+#[doc(hidden)]
+pub use self::users::profile_fields::{PROFILE_FIELDS, PutProfileField};
 #[doc(hidden)]
 pub use self::visibility::{Protection, protection_of};
 pub use crate::access::event_ids as ids;

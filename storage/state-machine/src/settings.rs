@@ -69,7 +69,7 @@ pub(crate) fn too_large() -> String {
 
 /// Returns whether the value is a secret, or may contain one.
 pub fn has_secret(name: &str) -> bool {
-    name.starts_with(ISSUER_PREFIX) || name.ends_with("-secret")
+    name.starts_with(ISSUER_PREFIX) || name.ends_with("-secret") || name == "livekit"
 }
 
 /// An issuer names admins, and a trusted origin receives the results of their sign-ins.

@@ -485,6 +485,8 @@ fn show(room: &wire::Room, output: &Output) -> Result<(), Failure> {
         let allowed = rights(room.members_may).into_iter().filter(|(_, may)| *may);
         let allowed = Vec::from_iter(allowed.map(|(name, _)| name.replace('_', "-"))).join(", ");
         rows.extend((!allowed.is_empty()).then(|| vec!["members may".into(), allowed]));
+        let call = "running: join it with a Matrix client, such as Element";
+        rows.extend(room.matrix_call.then(|| vec!["call".into(), call.into()]));
         rows.extend(room.encrypted.then(|| {
             vec![
                 "encrypted".into(),

@@ -31,6 +31,7 @@ issuer on a private network needs --outgoing-allow on every node.
 Examples:
   quorate setting set sign-up=open
   quorate setting set turn-url=turn:turn.example.org:3478 turn-secret=@turn-secret
+  quorate setting set livekit=@livekit-url
   quorate setting set issuer.company=@company.toml
   quorate setting set issuer.company.issuer=https://login.example.org \\
     issuer.company.client_id=chat issuer.company.client_secret=@client-secret";

@@ -3351,7 +3351,7 @@ export interface paths {
         put?: never;
         /**
          * Make an imported message a forward again
-         * @description For admins. `quorate backup restore --room` calls it. Returns 409 if the forward would show anything that the fingerprints do not name. Does nothing if the message has an original already.
+         * @description For admins. `quorate backup restore --room` calls it. Returns 409 if the forward would show anything that the fingerprints do not name. Does nothing if the message has an original already. The audit counts each call as a read of both rooms.
          */
         post: operations["restoreForward"];
         delete?: never;
@@ -5031,6 +5031,8 @@ export interface components {
              *     `matrix_html` of such a message is its HTML. It needs cluster version 7, and cannot be part of a transaction.
              */
             html?: string;
+            /** @description Whether it was a streaming message that its writer has not finished. The conditions of `html` apply. */
+            interrupted?: boolean;
             kind?: components["schemas"]["Kind"];
             mentions?: components["schemas"]["Mentions"];
             reply_to?: components["schemas"]["MessageSeq"];
@@ -6626,8 +6628,8 @@ export interface components {
         Mentions: string[] | "room";
         Message: {
             /**
-             * @description The name of the assistant that wrote the message for its sender. Only the server sets this field. The assistant
-             *     chose the name, so show it beside the sender's, and never in its place.
+             * @description The name of the assistant that wrote the message for its sender. Only the server and imports set this field.
+             *     The assistant chose the name, so show it beside the sender's, and never in its place.
              */
             assistant?: string;
             attributes?: components["schemas"]["Attributes"];
@@ -6648,7 +6650,7 @@ export interface components {
              *     app has set the attribute `matrix_html`.
              */
             html?: string;
-            /** @description Whether a streaming message ended because nothing was appended for a minute. */
+            /** @description Whether a streaming message ended because nothing was appended for a minute, or was imported unfinished. */
             interrupted?: boolean;
             kind: components["schemas"]["Kind"];
             mentions?: components["schemas"]["Mentions"];
@@ -8048,8 +8050,10 @@ export interface components {
         };
         ReportList: {
             next_cursor?: string;
-            /** @description The open reports, oldest first. */
+            /** @description The open reports about messages, oldest first. */
             reports: components["schemas"]["Report"][];
+            /** @description The open reports about rooms and users, oldest first. Only a request with `all=true` gets them. */
+            subject_reports?: components["schemas"]["SubjectReport"][];
         };
         Requeue: {
             /** @description The positions of the dead letters to deliver again. If absent, the oldest are chosen. */
@@ -8215,6 +8219,8 @@ export interface components {
              *     unlisted room in no list or search, and need its name.
              */
             listed?: boolean;
+            /** @description Whether Matrix clients are in a call in the room. Only a Matrix client, such as Element, can join it. */
+            matrix_call?: boolean;
             /** Format: int64 */
             member_count: number;
             /** @description What plain members may do besides writing. Absent if they may do none of it. */
@@ -8759,6 +8765,33 @@ export interface components {
          * @example 248289761001
          */
         Subject: string;
+        /** @description A user's report about a whole room or about a user. It has either `room_id` or `user_id`. */
+        SubjectReport: {
+            at: components["schemas"]["Time"];
+            by: string;
+            reason: string;
+            /**
+             * Format: int64
+             * @description The report's id.
+             */
+            report: number;
+            /** @description The room's present name. Absent if the room is deleted. */
+            room?: string;
+            /**
+             * Format: int64
+             * @description The id of the reported room.
+             */
+            room_id?: number;
+            /** @description The room's present title, if it has one. */
+            title?: string;
+            /** @description The user's present name. Absent if the user is deleted. */
+            user?: string;
+            /**
+             * Format: int64
+             * @description The id of the reported user.
+             */
+            user_id?: number;
+        };
         /** @description A room with the caller's membership details and unread counts. */
         Summary: {
             /** @description Whether the room is archived, so that nobody can send, edit, react or pin in it. */
@@ -8810,6 +8843,8 @@ export interface components {
             listed?: boolean;
             /** @description If the caller has marked the room as unread, the seq of the first message to read again. */
             marked_unread?: components["schemas"]["MessageSeq"];
+            /** @description Whether Matrix clients are in a call in the room. Only a Matrix client, such as Element, can join it. */
+            matrix_call?: boolean;
             /** Format: int64 */
             member_count: number;
             /** @description What plain members may do besides writing. Absent if they may do none of it. */
@@ -9406,6 +9441,8 @@ export interface components {
         "query-after-of-search": string;
         /** @description If `true`, list all rooms, not only the caller's. For admins. */
         "query-all": "true" | "false";
+        /** @description If `true`, also list the reports about rooms and users, in `subject_reports`. `limit` counts both kinds. */
+        "query-all-of-listReports": "true" | "false";
         /** @description Return a page with this seq in the middle. */
         "query-around": number;
         /** @description Start at the first message that was sent at or after this time. */
@@ -9504,7 +9541,7 @@ export interface components {
         "query-reason": string;
         /** @description If true, a follower responds with 307 and the leader's URL instead of forwarding the request. */
         "query-redirect": "true" | "false";
-        /** @description The page to which the browser returns after the sign-in. Its origin must be a node, `--public-url` or a `--cors-origin`. Defaults to the cluster's own page. */
+        /** @description The page to which the browser returns after the sign-in. Its origin must be a node, `--public-url` or a `--cors-origin`. Defaults to the cluster's own page. With the fragment `#matrix_app`, a Matrix app that the user approves in the new session is renewed at the issuer. */
         "query-return_to": string;
         /** @description The room whose call you have joined. */
         "query-room": string;
@@ -13950,6 +13987,8 @@ export interface operations {
                 limit?: components["parameters"]["query-limit"];
                 /** @description The `next_cursor` of the previous page. It is opaque, and valid only for the same list. */
                 cursor?: components["parameters"]["query-cursor"];
+                /** @description If `true`, also list the reports about rooms and users, in `subject_reports`. `limit` counts both kinds. */
+                all?: components["parameters"]["query-all-of-listReports"];
             };
             header?: never;
             path?: never;
@@ -16465,7 +16504,7 @@ export interface operations {
     beginSignIn: {
         parameters: {
             query?: {
-                /** @description The page to which the browser returns after the sign-in. Its origin must be a node, `--public-url` or a `--cors-origin`. Defaults to the cluster's own page. */
+                /** @description The page to which the browser returns after the sign-in. Its origin must be a node, `--public-url` or a `--cors-origin`. Defaults to the cluster's own page. With the fragment `#matrix_app`, a Matrix app that the user approves in the new session is renewed at the issuer. */
                 return_to?: components["parameters"]["query-return_to"];
                 /** @description The base64url-encoded SHA-256 of a random secret that the client keeps. To exchange the sign-in's ticket for a session, the client must then send that secret as `verifier` to `POST /v1/sessions`. */
                 challenge?: components["parameters"]["query-challenge"];

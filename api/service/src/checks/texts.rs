@@ -18,6 +18,7 @@ pub(super) fn subject_of(command: &Command) -> Option<&'static str> {
         Command::SendEvent(event) if event.kind == kinds::REACTION => "reaction",
         Command::SendEvent(_) => "event",
         Command::UpdateUser(_) | Command::UpdateUserFlags(_) => PROFILE,
+        Command::PutProfileField(put) if put.value.is_some() => PROFILE,
         Command::CreateRoom(_)
         | Command::CreateUnlistedRoom(_)
         | Command::UpdateRoom(_)
@@ -71,20 +72,24 @@ impl Visitor<'_> {
 
     /// Programs read attributes, so they are fixed too.
     fn attributes(&mut self, json: Option<&mut String>) {
-        if let Some(mut value) = json.and_then(|json| serde_json::from_str::<Value>(json).ok()) {
-            self.keys(&value);
-            strings::visit_all(&mut value, &mut |text| self.fixed(Some(text)));
+        if let Some(value) = json.and_then(|json| serde_json::from_str(json).ok()) {
+            self.json(value, true);
         }
     }
 
-    /// Leaves out keys whose value is null, so that a patch can remove a key that a check would refuse.
-    fn keys(&mut self, value: &Value) {
+    fn json(&mut self, mut value: Value, null_removes: bool) {
+        self.keys(&value, null_removes);
+        strings::visit_all(&mut value, &mut |text| self.fixed(Some(text)));
+    }
+
+    /// If `null_removes`, leaves out keys whose value is null, so that a patch can remove a key that a check would refuse.
+    fn keys(&mut self, value: &Value, null_removes: bool) {
         match value {
-            Value::Array(items) => items.iter().for_each(|item| self.keys(item)),
+            Value::Array(items) => items.iter().for_each(|item| self.keys(item, null_removes)),
             Value::Object(fields) => {
-                for (key, field) in fields.iter().filter(|(_, field)| !field.is_null()) {
+                for (key, field) in fields.iter().filter(|(_, field)| !(null_removes && field.is_null())) {
                     self.fixed(Some(key));
-                    self.keys(field);
+                    self.keys(field, null_removes);
                 }
             }
             _ => {}
@@ -157,6 +162,12 @@ pub(super) fn visit(command: &mut Command, each: &mut dyn FnMut(&mut String)) ->
         }
         Command::UpdateUser(update) => texts.user(update),
         Command::UpdateUserFlags(flags) => texts.user(&mut flags.update),
+        Command::PutProfileField(put) => {
+            if let Some(value) = put.value.as_ref().and_then(|json| serde_json::from_str(json).ok()) {
+                texts.fixed(Some(&put.name));
+                texts.json(value, false);
+            }
+        }
         Command::CreateRoom(room) => texts.new_room(room),
         Command::CreateUnlistedRoom(unlisted) => texts.new_room(&mut unlisted.create),
         Command::UpdateRoom(update) => texts.room(update),
@@ -195,18 +206,23 @@ mod tests {
         "SendMessages EditMessage UpdateMessage StartStreaming SendEvent IfUnencrypted React CreateUser SignUp",
         "SignUpWithLink UpdateUser UpdateUserFlags CreateRoom CreateUnlistedRoom UpdateRoom SetListed UpdatePosting",
         "HideHistory CreateRoomWithRights SetMembersMay CreateMatrixRoom PutAlias BanUser ForwardMessage AddEmoji",
-        "ImportMessages SendButtons",
+        "PutProfileField ImportMessages SendButtons",
         // Others get their texts only with a message or a preview that checks have seen.
+        "DelayEvent UpdateDelayed SendDelayed",
         "AddFile FinishUpload AddIncoming Checkpoint PutScheduled SendScheduled StoreLinkPreview PutReminder PressButton",
         // Their texts come from admins, services, bridges or issuers, which are exempt.
         "Transact PutRecord PutInstance PutUserGroup SuspendUser Undelete PutCheck PutAppService PutBridge",
+        "RenewLogin",
         "AddServiceUser PublishBridgedRoom PutPushApp BlockApp SignInAs SignInWithIssuer SignInWithLogin LinkIdentity",
         // Their texts are for the user and for admins. A report must be able to quote what a check refuses.
+        "ReportSubject",
         "ReportMessage PutData PutAccountData CreateSession OpenSession OpenServiceSession SignInWithFactor",
         "RedeemLoginToken RedeemCode RefreshSession AddKey AddFactor EditDevices PutDevice RegisterDevice",
         "RegisterChannel EditPusher EditPushRule PutNotifications UpdatePreferences RegisterForAllEvents",
         // Its text is a short name that the user has approved, and that messages show only as a label.
         "ApproveAssistant",
+        // Its text is the name of an app, which only the user who is asked sees.
+        "AdvanceUserCode",
         // Their texts are for programs, or are addresses.
         "AcquireLock ShareLock PutCandidate PutGroup PutHook SettleDeliveries StartCall JoinCall UploadKeys",
         "PutSigningKeys AddSignatures SendToDevices EditKeyBackup SetAvatarUri UpgradeRoom PutReadMarkers",
@@ -228,6 +244,7 @@ mod tests {
         "RestoreForward OpenGroupChat DisconnectAssistant SetMailAccess ReportMail ResumeMail DeleteEmoji UpdateTeam",
         "CancelScheduled SetMailServer AdvanceMail ConfirmAddress RequestReset WantDigests Unsubscribe",
         "NoteAccessToken ChangePasswordKeepingDevices Approve ReserveUpload ConfirmTime ContinueWork ExpireTimers",
+        "EndCallMembers OpenRoomsToCalls",
         "FinishDeletion PruneRows ChangeSettings UpdateWholePolicy DismissAdvice EraseMe WithdrawErasureRequest",
         "AnswerErasureRequest EndReplayedSession RevokeKeyAndGrants NoteRefusedLogin LapseLogin EndAccess",
         "EndRoomAccess AllowLogins TakeOver NoteIncomingUse",

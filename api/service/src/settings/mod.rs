@@ -10,6 +10,7 @@ pub mod node;
 use crate::auth::accounts::Accounts;
 use crate::auth::issuers::Issuers;
 use crate::config::{Limits, ServiceOptions};
+use crate::livekit::LiveKit;
 use crate::turn::TurnServers;
 
 /// The values that are in force. The fields of `Service` with these names keep the values of its start.
@@ -22,6 +23,7 @@ pub struct Settings {
     pub mail_hides_text: bool,
     pub mcp: bool,
     pub turn: TurnServers,
+    pub livekit: Option<LiveKit>,
     /// Only the limits on files and on the rate of users change.
     pub limits: Limits,
     pub issuers: Issuers,
@@ -38,6 +40,7 @@ impl Settings {
             mail_hides_text: options.mail_hides_text,
             mcp: options.mcp,
             turn: options.turn.clone(),
+            livekit: options.livekit.clone(),
             limits: limits.clone(),
             issuers,
         }

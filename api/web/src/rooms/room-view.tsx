@@ -85,6 +85,11 @@ function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">)
       <main class="qr-pane qr-conversation" aria-label={titleOf(room)}>
         <RoomHeader room={room} side={side} reportCount={reports.value?.length ?? 0} />
         <Topic of={room.summary} />
+        {room.summary.matrix_call && (
+          <p class="matrix-call" role="status">
+            {t.matrixCall}
+          </p>
+        )}
         <MessageList room={room} at={typeof side === "number" ? undefined : at} />
         <Typing names={room.typing} />
         <Successor of={room.summary} />

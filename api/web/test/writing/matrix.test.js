@@ -34,6 +34,23 @@ describe("Matrix in the page", LONG, async () => {
     await page.locator(".qr-text", { hasText: "Here now" }).waitFor();
   });
 
+  test("a room shows that Matrix clients are in a call", async (t) => {
+    const [ona, pia] = [await fixture.newUser(t, "ona"), await fixture.newUser(t, "pia")];
+    const matrix = await matrixOf(ona);
+    let id;
+    await eventually(async () => (id = (await matrix("POST", "createRoom", { invite: ["@pia:localhost"] })).room_id));
+    const room = await pia.join(`matrix:${parseInt(id.slice(1))}`);
+    const page = await fixture.open(t, pia, `#/room/${room.name}`, PHONE);
+    await page.getByRole("heading", { name: "ona" }).waitFor();
+    const path = `rooms/${id}/state/org.matrix.msc3401.call.member/_@ona:localhost_A_m.call`;
+    const notice = page.getByText("通话正在进行");
+    await matrix("PUT", path, { application: "m.call" });
+    await notice.waitFor();
+    await checkAppearance(page, "matrix-call");
+    await matrix("PUT", path, { application: "m.call", expires: 1 });
+    await notice.waitFor({ state: "detached" });
+  });
+
   test("a room without a title is named after its other members", async (t) => {
     const [una, vic] = [await fixture.newUser(t, "una"), await fixture.newUser(t, "vic")];
     const matrix = await matrixOf(una);

@@ -13,7 +13,7 @@ use quorate_service::config::ServiceOptions;
 use quorate_service::settings::node::{NewKeys, Prepared};
 use quorate_state_machine::settings::{Changes, ISSUER_PREFIX, Values};
 use raft_node::config::{Config, InvalidConfig};
-use raft_node::settings::names::{self, PUBLIC_URL, TURN_SECRET};
+use raft_node::settings::names::{self, LIVEKIT, PUBLIC_URL, TURN_SECRET};
 use raft_node::settings::{InForce, Parser};
 use reqwest::Url;
 use toml::{Table, Value};
@@ -55,6 +55,8 @@ impl OwnSettings {
         own.0.retain(|_, value: &mut String| !value.is_empty());
         let secret = service.turn.secret.clone();
         own.0.extend(secret.map(|secret| (TURN_SECRET.to_owned(), secret)));
+        let livekit = service.livekit.as_ref();
+        (own.0).extend(livekit.map(|server| (LIVEKIT.to_owned(), server.to_setting())));
         issuers::add_own(&mut own, given, config, service);
         Self(own)
     }
@@ -149,7 +151,11 @@ fn add(group: &Values, to: &mut InForce) -> Result<(), String> {
 
 fn parse(group: &Values) -> Result<Settings, String> {
     let (mut table, mut issuer) = (Table::new(), None);
-    for (name, value) in group.0.iter().filter(|(name, _)| *name != TURN_SECRET) {
+    for (name, value) in group
+        .0
+        .iter()
+        .filter(|(name, _)| *name != TURN_SECRET && *name != LIVEKIT)
+    {
         if let Some(short) = name.strip_prefix(ISSUER_PREFIX) {
             issuer = Some(issuers::parse(short, value).map_err(|why| format!("{name}: {why}"))?);
             continue;
@@ -166,6 +172,7 @@ fn parse(group: &Values) -> Result<Settings, String> {
     };
     let mut settings = parse_file(&table.to_string()).map_err(for_flags)?;
     settings.calls.turn_secret = group.0.get(TURN_SECRET).cloned();
+    settings.calls.livekit = group.0.get(LIVEKIT).cloned();
     settings.accounts.issuer = issuer.map(|issuer| vec![issuer]);
     Ok(settings)
 }
@@ -234,6 +241,7 @@ fn check_name(name: &str) -> Result<(), String> {
     Err(match name {
         _ if known.contains(&name) => return Ok(()),
         "turn-secret-file" => format!("the cluster stores values, never paths: set {TURN_SECRET}=@FILE"),
+        "livekit-file" => format!("the cluster stores values, never paths: set {LIVEKIT}=@FILE"),
         "issuer" | "issuers" => "give the issuer a name, as in issuer.company".to_owned(),
         _ if flag(name).is_some() => format!("{name} belongs to one machine: set it in each node's flags or file"),
         _ => match nearest(name, &known) {

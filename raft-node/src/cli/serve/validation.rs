@@ -258,6 +258,12 @@ impl<'a> SharedTopics<'a> {
                 "mcp: this setting needs --public-url, with https or on localhost".to_owned(),
             ));
         }
+        if let Some(server) = self.calls.livekit_server()? {
+            if options.public_url.is_none() {
+                return Err(InvalidConfig("livekit: this setting needs --public-url".to_owned()));
+            }
+            options.livekit = Some(server);
+        }
         let tables = self.accounts.issuer.as_deref().unwrap_or_default();
         for (issuer, more) in issuers::parse(tables)? {
             options.issuers.insert(issuer.issuer, more);

@@ -118,6 +118,7 @@ impl Idempotent for CreateRoom {
             listed: Since(None),
             is_encrypted: Since(false),
             members_may: Since::default(),
+            has_matrix_call: Since(false),
         })
     }
 }
@@ -346,10 +347,20 @@ fn create<V: View>(
         return Err(Refusal::ReservedName { name }.into());
     }
     let mut members = first_members(context, kind, others)?;
-    let invited = match context.caller.rights.add_members || kind == RoomKind::Direct {
+    let mut invited = match context.caller.rights.add_members || kind == RoomKind::Direct {
         true => Vec::new(),
         false => members.split_off(1),
     };
+    // Those who ignore the caller are only invited. A direct room has no invitations.
+    if !blocks::ever_blocked_ids(&context.read(), context.caller.id)?.is_empty() {
+        for member in std::mem::take(&mut members) {
+            if !blocks::hides_rooms_of(&context.read(), context.caller.id, member.1)? {
+                members.push(member);
+            } else if kind != RoomKind::Direct {
+                invited.push(member);
+            }
+        }
+    }
     // Check the invitations together, so that a list that can never fit is not told to try again.
     let count = invited.len() as u64;
     quota::after(
@@ -434,6 +445,7 @@ fn insert_with_id<V: View>(
         is_archived: Since(false),
         is_unlisted,
         members_may: Since::default(),
+        has_matrix_call: Since(false),
     };
     let tail = RoomTailRow {
         first_seq: Seq(1),

@@ -175,6 +175,7 @@ pub(crate) struct RoomRow {
     pub(crate) is_unlisted: Since<7, bool>,
     /// Empty in a Matrix room, which has these rights in its power levels.
     pub(crate) members_may: Since<7, MembersMay>,
+    pub(crate) has_matrix_call: Since<7, bool>,
 }
 
 impl RoomRow {
@@ -209,6 +210,7 @@ impl RoomRow {
             listed: Since(self.is_unlisted.0.then_some(false)),
             is_encrypted: Since(false),
             members_may: self.members_may,
+            has_matrix_call: self.has_matrix_call,
         }
     }
 }

@@ -14,6 +14,7 @@ use crate::accounts::identities::{LinkIdentity, ProlongSession, SignInAs, Unlink
 use crate::accounts::issuers::imported::MarkImported;
 use crate::accounts::issuers::login::SignInWithLogin;
 use crate::accounts::issuers::logout::EndLogins;
+use crate::accounts::issuers::renewal::{self, RenewLogin};
 use crate::accounts::issuers::{ConfirmWithIssuer, SignInWithIssuer};
 use crate::accounts::mail::addresses::{ChangeAddress, ConfirmAddress};
 use crate::accounts::mail::digests::{Unsubscribe, WantDigests};
@@ -119,16 +120,21 @@ use crate::lists::timers::ExpireTimers;
 use crate::lists::timers::Tick;
 use crate::lists::upgrades::RaiseVersion;
 use crate::matrix::ApproveAssistant;
+use crate::matrix::calls::levels::OpenRoomsToCalls;
+use crate::matrix::calls::members::EndCallMembers;
 use crate::matrix::devices::replay::{self, EndReplayedSession};
+use crate::matrix::users::profile_fields::PutProfileField;
+use crate::matrix::send::delayed::{DelayEvent, UpdateDelayed, due::SendDelayed};
 use crate::matrix::{
-    AddServiceUser, AddSignatures, AdvanceAppService, Approve, ClaimKeys, ClaimedKeys, CreateMatrixRoom, EditDevices,
-    EditKeyBackup, EditPushRule, EditPusher, EnableMatrix, FinishUpload, ForgetRoom, KeepUpload, KeyBackupState,
-    NoteSync, OpenServiceSession, PublishBridgedRoom, PublishRoom, PutAccountData, PutAlias, PutAppService, PutBridge,
-    PutReadMarkers, PutSigningKeys, RedeemCode, ReserveUpload, SendEvent, SendToDevices, SentToDevices, SetAvatarUri,
-    UpgradeRoom, UploadKeys,
+    AddServiceUser, AddSignatures, AdvanceAppService, AdvanceUserCode, Approve, ClaimKeys, ClaimedKeys,
+    CreateMatrixRoom, EditDevices, EditKeyBackup, EditPushRule, EditPusher, EnableMatrix, FinishUpload, ForgetRoom,
+    KeepUpload, KeyBackupState, NoteSync, OpenServiceSession, PublishBridgedRoom, PublishRoom, PutAccountData,
+    PutAlias, PutAppService, PutBridge, PutReadMarkers, PutSigningKeys, RedeemCode, ReserveUpload, SendEvent,
+    SendToDevices, SentToDevices, SetAvatarUri, UpgradeRoom, UploadKeys,
 };
 use crate::moderation::bans::BanUser;
 use crate::moderation::bulk_redactions::{AdvanceRedactions, RedactAllOf};
+use crate::moderation::reports::subjects::ReportSubject;
 use crate::moderation::reports::{CloseReport, DismissReport, ReportMessage};
 use crate::moderation::retention::TrimRoom;
 use crate::policy::advice::DismissAdvice;
@@ -608,6 +614,24 @@ commands! {
     ApproveAssistant -> Changed, once;
     #[doc(hidden)]
     DisconnectAssistant -> Deleted, keyed;
+    #[doc(hidden)]
+    ReportSubject -> Changed, keyed;
+    #[doc(hidden)]
+    PutProfileField -> Changed, keyed;
+    #[doc(hidden)]
+    AdvanceUserCode -> Changed, once;
+    #[doc(hidden)]
+    DelayEvent -> Changed, once;
+    #[doc(hidden)]
+    UpdateDelayed -> Changed, keyed;
+    #[doc(hidden)]
+    SendDelayed -> Changed, once;
+    #[doc(hidden)]
+    RenewLogin -> Changed, once;
+    #[doc(hidden)]
+    EndCallMembers -> Changed, once;
+    #[doc(hidden)]
+    OpenRoomsToCalls -> Swept, once;
 }
 
 /// Lists the commands that store new messages, once for both kinds of reference.
@@ -641,6 +665,7 @@ impl Command {
         match self {
             Command::Undelete(it) => undo::audit_subject(read, it.deletion),
             Command::EndReplayedSession(it) => replay::audit_subject(read, it.0),
+            Command::RenewLogin(it) => renewal::audit_subject(read, it.user),
             Command::SignUpWithLink(it) => redeem::audit_subject(read, it.token),
             Command::AcceptInviteLink(it) => redeem::audit_subject(read, it.token),
             _ => Ok(None),

@@ -37,6 +37,7 @@ use crate::accounts::in_person::DoubtsRow;
 use crate::accounts::issuers::IssuedRow;
 use crate::accounts::issuers::imported::{ImportedAddressRow, ImportedRow};
 use crate::accounts::issuers::logout::LoginSessionRow;
+use crate::accounts::issuers::renewal::{RenewalDueRow, RenewalRow};
 use crate::accounts::last_use::LastUsesRow;
 use crate::accounts::mail::MailboxRow;
 use crate::accounts::mail::addresses::MailAddressRow;
@@ -132,13 +133,16 @@ use crate::matrix::FormerStateRow;
 use crate::matrix::app_services::bridges::BridgeRow;
 use crate::matrix::app_services::sessions::{EndedServiceRow, ServiceSessionRow};
 use crate::matrix::app_services::{AppServicesRow, ServiceProgress as ServiceProgressRow};
+use crate::matrix::calls::levels::CallLevelsRow;
+use crate::matrix::calls::members::{CallLeavesRow, CallMembersRow, UserCallsRow};
 use crate::matrix::create::copying::UpgradeTaskRow;
 use crate::matrix::devices::cross_signing::{SigningKeys as SigningKeysRow, UserSignatureRow};
+use crate::matrix::devices::inbox::{InboxEntryRow, InboxSizeRow, ToDeviceRow};
 use crate::matrix::devices::key_backup::{BackupKeyRow, KeyBackupsRow};
 use crate::matrix::devices::key_changes::{KeyChangeRow, LastKeyChangeRow};
 use crate::matrix::devices::keys::{KeyCountsRow, OneTimeKeyRow, UploadedKeysRow};
+use crate::matrix::devices::oauth::user_codes::{EnteredCodesRow, UserCodeRow};
 use crate::matrix::devices::oauth::{AppCodesRow, OwnSignInRow};
-use crate::matrix::devices::to_device::{InboxSizeRow, ToDeviceRow};
 use crate::matrix::devices::{DeviceRow, DeviceTokenRow};
 use crate::matrix::earlier_stays::StaysBackfillRow;
 use crate::matrix::expired::EndedStateRow;
@@ -146,9 +150,12 @@ use crate::matrix::mirror::spreading::SpreadingRow;
 use crate::matrix::mirror::topics::TopicBackfillRow;
 use crate::matrix::pushers::{PusherUsersRow, PushersRow};
 use crate::matrix::rows::*;
+use crate::matrix::send::delayed::{DelayedDueRow, DelayedRow};
 use crate::matrix::uploads::UserMediaRow;
 use crate::matrix::uploads::reservations::ReservationRow;
+use crate::matrix::users::profile_fields::ProfileFieldsRow;
 use crate::moderation::bulk_redactions::{PendingPurgeRow, PurgeRow};
+use crate::moderation::reports::subjects::OwnReportsRow;
 use crate::moderation::reports::{ReportRow, ReportedRow, RoomReportRow};
 use crate::moderation::retention::HourRow;
 use crate::policy::Policy as PolicyRow;
@@ -526,9 +533,21 @@ keys! {
     /// The OAuth codes that the user has given to apps.
     #[doc(hidden)]
     AppCodes { user: UserId } = 0x9f, AppCodesRow = 15, User;
+    /// The code of a device, once a user has entered it.
+    #[doc(hidden)]
+    UserCode { hash: TokenHash } = 365, UserCodeRow, Nothing in Matrix;
+    /// The codes of devices that the user has entered lately.
+    #[doc(hidden)]
+    EnteredCodes { user: UserId } = 366, EnteredCodesRow, User in Matrix;
     /// A session that did not come from the user's issuer.
     #[doc(hidden)]
     OwnSignIn { user: UserId, began: Revision } = 0xaa, OwnSignInRow = 15, User;
+    /// The refresh token of a sign-in at an issuer. `number` is that of its first session.
+    #[doc(hidden)]
+    Renewal { user: UserId, number: Revision } = 355, RenewalRow, Nothing;
+    /// The queue of renewals, by the time of their next attempt.
+    #[doc(hidden)]
+    RenewalDue { at_ms: u64, user: UserId, number: Revision } = 356, RenewalDueRow, Nothing;
     /// An index of the sessions of apps.
     #[doc(hidden)]
     AppSession { began: Revision } = 272, AppSessionRow, Nothing;
@@ -714,6 +733,9 @@ keys! {
     /// A user's Matrix media that are no files here.
     #[doc(hidden)]
     UserMedia { user: UserId } = 0xce, UserMediaRow = 15, User in Matrix;
+    /// The fields of a user's Matrix profile beside the name and the avatar.
+    #[doc(hidden)]
+    ProfileFields { user: UserId } = 361, ProfileFieldsRow, User in Matrix;
     /// The options and the directories of an application service.
     #[doc(hidden)]
     Bridge<'a> { id: &'a str } = 0xcf, BridgeRow = 15, Nothing in Matrix;
@@ -896,8 +918,11 @@ keys! {
     /// The expiry queue for everything in [`Expiring`].
     Expiry { at_ms: u64, what: Expiring } = 0x42, ExpiryRow = 31, Nothing;
 
-    /// A report about a message, keyed by the revision that created the report.
+    /// A report about a message, a room or a user, keyed by the revision that created the report.
     Report { rev: Revision } = 0x43, ReportRow = 132, Nothing, content => report / 7;
+    /// The reports that a user has made about rooms and users.
+    #[doc(hidden)]
+    OwnReports { user: UserId } = 360, OwnReportsRow, User;
 
     /// A lock and its exclusive holder.
     Lock { lock: LockId } = 0x50, LockRow = 35, Nothing => lock / 8;
@@ -1015,6 +1040,17 @@ keys! {
     /// The last event of a state that pruning has removed.
     #[doc(hidden)]
     EndedState { room: RoomId, point: Point } = 264, EndedStateRow, Room in Matrix;
+    /// Exists while Matrix clients are in a call in the room.
+    #[doc(hidden)]
+    CallMembers { room: RoomId } = 375, CallMembersRow, Room in Matrix;
+    /// The ended memberships of calls that are still in the room's state.
+    #[doc(hidden)]
+    CallLeaves { room: RoomId } = 376, CallLeavesRow, Room in Matrix;
+    #[doc(hidden)]
+    UserCalls { user: UserId } = 378, UserCallsRow, User in Matrix;
+    /// Exists once rooms get a power level for calls.
+    #[doc(hidden)]
+    CallLevels {} = 377, CallLevelsRow, Nothing in Matrix;
     /// What a message's Matrix event shows, if the message's row does not.
     Original { room: RoomId, seq: Seq } = 0xd8, OriginalRow = 189, Message, content => original / 15 in Matrix;
     /// The content of an edit, a reaction or another event that refers to the message.
@@ -1052,6 +1088,9 @@ keys! {
     ToDevice { user: UserId, device: Revision, rev: Revision } = 0xe7, ToDeviceRow = 153, User => to_device / 8 in Matrix;
     /// The size of one sender's messages that wait for a device. Root stands for all senders.
     InboxSize { user: UserId, device: Revision, sender: UserId } = 0xe8, InboxSizeRow = 154, User in Matrix;
+    /// An index of one sender's messages that wait for a device.
+    #[doc(hidden)]
+    InboxEntry { user: UserId, device: Revision, sender: UserId, rev: Revision } = 350, InboxEntryRow, User in Matrix;
     /// A user's cross-signing keys.
     SigningKeys { user: UserId } = 0xe9, SigningKeysRow = 155, User in Matrix;
     /// The user's signature of another user's master key.
@@ -1069,6 +1108,12 @@ keys! {
     Pushers { user: UserId } = 0xee, PushersRow = 137, Nothing in Matrix;
     /// The users who have a pusher for one phone, keyed by the hash of its app id and push key.
     PusherUsers { hash: TokenHash } = 0xef, PusherUsersRow = 138, Nothing in Matrix;
+    /// An event that the user wants to be sent after a delay.
+    #[doc(hidden)]
+    Delayed { user: UserId, id: u64 } = 370, DelayedRow, User => delayed_event / 8 in Matrix;
+    /// The queue of delayed events, by the time on the wall clock at which their timers begin.
+    #[doc(hidden)]
+    DelayedDue { at_ms: u64, user: UserId, id: u64 } = 371, DelayedDueRow, Nothing in Matrix;
     /// The application services.
     AppServices {} = 0xf0, AppServicesRow = 139, Nothing in Matrix;
     /// How far an application service has got its events.

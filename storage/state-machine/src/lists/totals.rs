@@ -271,15 +271,18 @@ pub(crate) fn has_share<V: View>(context: &Context<'_, V>) -> bool {
 pub const OTHER_BOUNDS: &[(&str, &str)] = &[
     (
         "TooManyBlocked TooManyCalls TooManyCopies TooManyDevices TooManyEdits TooManyGuesses TooManyIdentities \
-         TooManyKeys TooManyNames TooManyOwnHooks TooManyPasskeys TooManyPushers TooManyReservations TooManyScheduled \
-         TooManySignatures TooManyToday DirectoryFull TooManyOwnEmoji TooManyEmojiNames TooManyAssistants",
+         TooManyKeys TooManyNames TooManyOwnHooks TooManyPasskeys TooManyPushers TooManyReports TooManyReservations TooManyScheduled \
+         TooManySignatures TooManyToday DirectoryFull TooManyOwnEmoji TooManyEmojiNames TooManyAssistants \
+         TooManyDelayed",
         "each caller has their own",
     ),
+    ("TooManyUserCodes", "each user has their own, for 15 minutes"),
     (
         "TooManyForwarded TooManyRecipients GroupChatFull",
         "they bound one request",
     ),
     ("CallFull TooManyKnocks", "each user takes one item"),
+    ("MatrixCallFull", "each user takes at most four items"),
     ("TooManyBlocks", "only admins block apps"),
     (
         "TooManyBans TooManyIncoming TooManyPins",

@@ -120,8 +120,9 @@ impl Rules for CreateMatrixRoom {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<EventId>, Stop> {
         super::begin(context)?;
         let (user, room) = (context.caller.id, next_id(context, self.random)?);
-        let (mut create, power_levels) = (room_state::parse(&self.create), room_state::parse(&self.power_levels));
+        let (mut create, mut power_levels) = (room_state::parse(&self.create), room_state::parse(&self.power_levels));
         levels::check_form(&power_levels)?;
+        super::calls::levels::complete(&context.read(), &mut power_levels)?;
         MatrixRefusal::InvalidValue.unless(self.events.iter().all(|event| event.state_key.is_some()))?;
         let invitations = self.events.iter().filter(|event| event.kind == MEMBER);
         enforce::check_lookups(&context.caller, invitations.count())?;

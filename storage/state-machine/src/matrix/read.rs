@@ -3,8 +3,10 @@
 
 mod activity;
 mod bridges;
+mod calls;
 mod changes;
 mod contacts;
+mod delayed;
 mod device_lists;
 mod devices;
 mod earlier_texts;

@@ -102,6 +102,7 @@ scripts! {
     invitation_roles
     issuers
     issuer_logins
+    issuer_renewals
     issuer_rooms
     journal
     keeping
@@ -112,7 +113,7 @@ scripts! {
     members_may
     matrix_audit matrix_devices matrix_enable matrix_erasure matrix_hidden_changes matrix_rooms matrix_services
     matrix_ended matrix_successors
-    matrix_bans matrix_knocks matrix_upgrades
+    matrix_bans matrix_calls matrix_knocks matrix_upgrades
     members
     names
     news
@@ -139,12 +140,13 @@ scripts! {
     settings
     shared_locks
     strangers
-    stays matrix_gate matrix_media matrix_uploads migration migration_direct owners
+    stays matrix_gate matrix_ignoring matrix_media matrix_uploads migration migration_direct owners
     streaming
     suspensions
     threads
     topics
     earlier_topics
+    delayed_events
     transactions
     backups
     undo_invitations undo_matrix undo_mentions undo_namesakes undo_positions undo_queues undo_rooms undo_users

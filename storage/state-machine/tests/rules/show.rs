@@ -348,6 +348,7 @@ pub(crate) fn room(room: &Room) -> String {
     optional(&mut line, "attributes", room.attributes.as_ref());
     optional(&mut line, "hides_history", room.hides_history.0.then_some(true));
     optional(&mut line, "listed", room.listed.0);
+    optional(&mut line, "matrix_call", room.has_matrix_call.0.then_some(true));
     optional(&mut line, "encrypted", room.is_encrypted.0.then_some(true));
     if room.posting.0 != Posting::default() {
         write!(line, " send={:?} slow={}", room.posting.0.send, room.posting.0.slow_ms).unwrap();

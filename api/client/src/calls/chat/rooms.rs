@@ -68,6 +68,9 @@ pub struct Room {
     /// Whether Matrix clients have turned on end-to-end encryption. This API can neither read nor write encrypted texts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub encrypted: bool,
+    /// Whether Matrix clients are in a call in the room. Only a Matrix client, such as Element, can join it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub matrix_call: bool,
     /// Whether the room is a direct chat of several people. Its `kind` is `group`, but its members are fixed, and the
     /// rules of direct rooms hold. Name it after its other members, unless it has a title.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -142,10 +142,15 @@ pub(crate) async fn openid_token(call: &Call<'_>) -> Reply {
     }))
 }
 
-/// Tells another service whose OpenID token it has. The token works only while the caller who asked for it may act.
+/// Tells another service whose OpenID token it has.
 pub(crate) async fn openid_user(call: &Call<'_>) -> Reply {
+    let (_, user_id) = openid_caller(call, call.param("access_token")).await?;
+    reply(json!({ "sub": user_id }))
+}
+
+/// Returns the caller who has asked for an OpenID token, and their id. The token works only while that caller may act.
+pub(crate) async fn openid_caller(call: &Call<'_>, shown: Option<&str>) -> Result<(Caller, String), Error> {
     let refused = |code, text| Error::new(StatusCode::UNAUTHORIZED, code, text);
-    let shown = call.param("access_token");
     let shown = shown.ok_or_else(|| refused("M_MISSING_TOKEN", "`access_token` is required"))?;
     let opened = call.retry(call.anonymous(), |context| {
         OpenIdToken::open(call.service, context, shown)
@@ -153,11 +158,11 @@ pub(crate) async fn openid_user(call: &Call<'_>) -> Reply {
     let OpenIdToken { user_id, name, asker } = opened.await?;
     let asker = asker.map_or(Caller::User(name), |key| Caller::Session(TokenHash(key)));
     let read = |state: &Snapshot<'_>| Ok(state.user_id(state.me())?);
-    let found = call.query(call.context_of(asker), Level::Linearizable, || {
+    let found = call.query(call.context_of(asker.clone()), Level::Linearizable, || {
         ReadMatrix::new(false, &read)
     });
     match found.await {
-        Ok(found) if found == user_id => reply(json!({ "sub": user_id })),
+        Ok(found) if found == user_id => Ok((asker, user_id)),
         Err(error) if error.refusal.is_none() => Err(error),
         _ => Err(refused(UNKNOWN_TOKEN, "the token is invalid or has expired")),
     }

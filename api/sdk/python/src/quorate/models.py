@@ -226,6 +226,7 @@ class BatchMessage(TypedDict):
     client_id: NotRequired[str]
     files: NotRequired[list[str]]
     html: NotRequired[str]
+    interrupted: NotRequired[bool]
     kind: NotRequired[str]
     mentions: NotRequired[Mentions]
     reply_to: NotRequired[int]
@@ -410,6 +411,7 @@ class Summary(TypedDict):
     level: NotRequired[NotificationLevel]
     listed: NotRequired[bool]
     marked_unread: NotRequired[int]
+    matrix_call: NotRequired[bool]
     member_count: int
     members_may: NotRequired[MembersMay]
     mentions: int
@@ -564,6 +566,7 @@ class Room(TypedDict):
     kind: RoomKind
     last_seq: int
     listed: NotRequired[bool]
+    matrix_call: NotRequired[bool]
     member_count: int
     members_may: NotRequired[MembersMay]
     retention: NotRequired[Retention]
@@ -3316,9 +3319,22 @@ class Report(TypedDict):
     seq: int
 
 
+class SubjectReport(TypedDict):
+    at: str
+    by: str
+    reason: str
+    report: int
+    room: NotRequired[str]
+    room_id: NotRequired[int]
+    title: NotRequired[str]
+    user: NotRequired[str]
+    user_id: NotRequired[int]
+
+
 class ReportList(TypedDict):
     next_cursor: NotRequired[str]
     reports: list[Report]
+    subject_reports: NotRequired[list[SubjectReport]]
 
 
 class Requeue(TypedDict):

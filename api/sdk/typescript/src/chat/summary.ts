@@ -59,7 +59,8 @@ export function withRoom(summary: Summary, event: EventOf<"room">["data"]): Summ
   }
   const { title, attributes, join, retention, send, slow_ms, hide_history, archived, listed, ...present } = event;
   const optional = { title, attributes, join, retention, send, slow_ms, hide_history, archived, listed };
-  return { ...summary, ...present, ...optional, members_may: event.members_may, last_seq: summary.last_seq };
+  const { members_may, matrix_call } = event;
+  return { ...summary, ...present, ...optional, members_may, matrix_call, last_seq: summary.last_seq };
 }
 
 export function withEdit(summary: Summary, event: EventOf<"edit"> | EventOf<"redact">): Summary {

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use quorate_client::secret;
+use quorate_service::livekit::LiveKit;
 use quorate_service::turn::{self, SECRET_BYTES_MIN, TurnServers};
 use raft_node::config::InvalidConfig;
 use serde::Deserialize;
@@ -28,9 +29,31 @@ pub(crate) struct CallSettings {
     #[arg(long, env = "QUORATE_TURN_ONLY", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     pub(crate) turn_only: Option<bool>,
+    /// File that names the LiveKit server for the calls of Matrix clients, in one line: `wss://KEY:SECRET@HOST`. Requires
+    /// `--public-url` [example: /etc/quorate/livekit]
+    #[arg(long, env = "QUORATE_LIVEKIT_FILE", value_name = "FILE")]
+    pub(crate) livekit_file: Option<PathBuf>,
+    /// The line itself, if it is a setting of the cluster.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub(crate) livekit: Option<String>,
 }
 
 impl CallSettings {
+    pub(crate) fn livekit_server(&self) -> Result<Option<LiveKit>, InvalidConfig> {
+        let from_file = self.livekit_file.as_deref().map(|path| {
+            let read = || match &secret::lines(&secret::read(path)?)?[..] {
+                [(_, line)] => LiveKit::parse(line),
+                _ => Err("it must have exactly one line".to_owned()),
+            };
+            read().map_err(|why| format!("livekit-file: {why}"))
+        });
+        let stored =
+            (self.livekit.as_deref()).map(|text| LiveKit::parse(text).map_err(|why| format!("livekit: {why}")));
+        from_file.or(stored).transpose().map_err(InvalidConfig)
+    }
+
+    /// Returns whether no setting of STUN or TURN is given.
     pub(crate) fn is_empty(&self) -> bool {
         let has_secret = self.turn_secret_file.is_some() || self.turn_secret.is_some();
         self.turn_url.is_none() && self.turn_only.is_none() && !has_secret
@@ -104,8 +127,8 @@ mod tests {
         let settings = CallSettings {
             turn_url: Some(vec![url.to_owned()]),
             turn_secret_file: file.map(|_| path),
-            turn_secret: None,
             turn_only: Some(turn_only),
+            ..CallSettings::default()
         };
         settings.servers().map_err(|InvalidConfig(why)| why)
     }

@@ -230,6 +230,20 @@ pub(crate) fn report_matrix_change<V: View>(context: &mut Context<'_, V>, room: 
     super::store_changed(context, room, &mut tail, &row, &row)
 }
 
+/// Tells the readers of `/v1` whether Matrix clients are in a call in the room.
+pub(crate) fn set_matrix_call<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    is_running: bool,
+) -> Result<(), Fatal> {
+    let mut row = context.read().room(room)?;
+    if std::mem::replace(&mut row.has_matrix_call.0, is_running) == is_running {
+        return Ok(());
+    }
+    context.put(at::Room { room }, &row);
+    report_matrix_change(context, room)
+}
+
 /// Returns whether a restored room must stay out of lists. It also knows that of a state before [`ONE_ROOM_MODEL`].
 pub fn is_kept_unlisted(view: &dyn View, room: RoomId) -> Result<bool, Fatal> {
     let space = SpaceId::MAIN;

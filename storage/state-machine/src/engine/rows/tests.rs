@@ -280,6 +280,7 @@ fn rows() {
             is_archived: Since(false),
             is_unlisted: Since(false),
             members_may: Since::default(),
+            has_matrix_call: Since(false),
         },
         "13010172010101540005060161",
     );
@@ -929,6 +930,7 @@ fn outcomes() {
         is_archived: Since(false),
         is_unlisted: Since(false),
         members_may: Since::default(),
+        has_matrix_call: Since(false),
     };
     for (response, bytes) in [
         (
@@ -1032,6 +1034,7 @@ fn sessions() {
             app: Since::default(),
             family: Since::default(),
             assistant: Since::default(),
+            renewal: Since::default(),
         },
         "210101fb2c010101640203",
     );

@@ -7,6 +7,7 @@ use crate::engine::rejection::{Code, Stop};
 use crate::lists::refusals::Refusal;
 use crate::matrix::account_data::{ITEM_BYTES_MAX, USER_DATA_BYTES_MAX};
 use crate::matrix::app_services::SERVICES_MAX;
+use crate::matrix::calls::members::{DEVICES_MAX, USER_CALLS_MAX};
 use crate::matrix::create::upgrade::BANS_MAX;
 use crate::matrix::devices::key_backup::USER_BACKUP_BYTES_MAX;
 use crate::matrix::devices::keys::{ALGORITHMS_MAX, ONE_TIME_KEYS_MAX, SIGNED_BYTES_MAX};
@@ -15,6 +16,8 @@ use crate::matrix::directory::ROOM_ALIASES_MAX;
 use crate::matrix::pushers::PUSHERS_MAX;
 use crate::matrix::send::STATE_BYTES_MAX;
 use crate::matrix::send::knocks::{KNOCKS_MAX, USER_KNOCKS_MAX};
+use crate::matrix::users::profile_fields::FIELDS_BYTES_MAX;
+use crate::moderation::reports::subjects::OPEN_REPORTS_MAX;
 
 /// One kind of refusal. It is stored, so tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -79,6 +82,22 @@ pub enum MatrixRefusal {
     WrongBan,
     #[doc(hidden)]
     NestedThread,
+    #[doc(hidden)]
+    TooManyReports,
+    #[doc(hidden)]
+    ProfileOfOtherUser,
+    #[doc(hidden)]
+    ProfileTooLarge,
+    NoUserCode,
+    TooManyUserCodes,
+    #[doc(hidden)]
+    CallMemberOfOther,
+    #[doc(hidden)]
+    MatrixCallFull,
+    #[doc(hidden)]
+    TooManyDelayed,
+    #[doc(hidden)]
+    NotDelayed,
 }
 
 impl MatrixRefusal {
@@ -96,9 +115,13 @@ impl MatrixRefusal {
             | Self::NotHighestLevel
             | Self::TooManyKnocks
             | Self::TooManyBans
+            | Self::TooManyReports
+            | Self::ProfileOfOtherUser
             | Self::FixedInNativeRoom
             | Self::FixedState
             | Self::StateOfOtherUser
+            | Self::CallMemberOfOther
+            | Self::MatrixCallFull
             | Self::WrongMembership => Code::Forbidden,
             Self::Disabled
             | Self::OtherServerName
@@ -123,18 +146,22 @@ impl MatrixRefusal {
             | Self::NoMasterKey
             | Self::DefaultPushRule
             | Self::TooManyPushers => Code::Invalid,
-            Self::TooManyReservations => Code::RateLimited,
+            Self::TooManyReservations | Self::TooManyDelayed | Self::TooManyUserCodes => Code::RateLimited,
             Self::InvalidLevels => Code::BadRequest,
-            Self::StateTooLarge | Self::AccountDataTooLarge | Self::TooManyCopies | Self::BackupTooLarge => {
-                Code::TooLarge
-            }
+            Self::ProfileTooLarge
+            | Self::StateTooLarge
+            | Self::AccountDataTooLarge
+            | Self::TooManyCopies
+            | Self::BackupTooLarge => Code::TooLarge,
             Self::NoUser
             | Self::NoEvent
             | Self::NoAlias
             | Self::AliasOfOtherRoom
             | Self::NoDevice
+            | Self::NoUserCode
             | Self::NoBackup
             | Self::NoPushRule
+            | Self::NotDelayed
             | Self::NoService => Code::NotFound,
             Self::DuplicateReaction | Self::AliasTaken | Self::UserIdTaken => Code::AlreadyExists,
         }
@@ -159,6 +186,10 @@ impl MatrixRefusal {
             Self::FixedState => "this state event cannot be replaced or redacted",
             Self::StateOfOtherUser => "only that user may send a state event whose key is a user id",
             Self::StateTooLarge => return format!("a room's state may have at most {STATE_BYTES_MAX} bytes"),
+            Self::CallMemberOfOther => "the state key of a call's member must begin with `_`, your user id and `_`",
+            Self::MatrixCallFull => {
+                return format!("a call may have {DEVICES_MAX} devices, and a user may be in {USER_CALLS_MAX} calls");
+            }
             Self::NoUser => "there is no such user on this server, which does not federate",
             Self::NoEvent => "there is no such event in the room, or you may not read it",
             Self::WrongMembership => "the user's membership in the room does not allow this",
@@ -171,6 +202,15 @@ impl MatrixRefusal {
                 return format!("a room may have {KNOCKS_MAX} open knocks, and a user {USER_KNOCKS_MAX}");
             }
             Self::TooManyBans => return format!("a room with more than {BANS_MAX} bans cannot be upgraded"),
+            Self::TooManyReports => {
+                return format!("you have {OPEN_REPORTS_MAX} open reports about rooms and users: wait for the admins");
+            }
+            Self::ProfileOfOtherUser => {
+                "only admins may change the profile of another user, and only by removing a field"
+            }
+            Self::ProfileTooLarge => {
+                return format!("the fields of a profile may have {FIELDS_BYTES_MAX} bytes together");
+            }
             Self::NoAlias => "there is no such alias on this server",
             Self::AliasOfOtherRoom => "an alias does not point to this room",
             Self::ReservedName => "names that begin with `matrix:` are reserved for the rooms of Matrix clients",
@@ -183,6 +223,8 @@ impl MatrixRefusal {
                     "your account data may have at most {USER_DATA_BYTES_MAX} bytes, and an item {ITEM_BYTES_MAX}"
                 );
             }
+            Self::NoUserCode => "no device waits with this code: it may have expired, or have been answered",
+            Self::TooManyUserCodes => "you have entered too many codes: try again in 15 minutes",
             Self::NoDevice => "you have no such device",
             Self::KeyOfOther => "the key names another user or device than yours",
             Self::TooManyKeys => {
@@ -208,6 +250,8 @@ impl MatrixRefusal {
             Self::NoPushRule => "you have no such push rule",
             Self::DefaultPushRule => "only the actions of a default rule can be changed, and whether it is enabled",
             Self::TooManyPushers => return format!("a user or a phone may have at most {PUSHERS_MAX} pushers"),
+            Self::TooManyDelayed => "a user may have 100 delayed events with 256 KiB in all",
+            Self::NotDelayed => "there is no such delayed event",
             Self::NoService => "there is no such application service",
             Self::TooManyServices => return format!("there may be at most {SERVICES_MAX} application services"),
             Self::ServiceTokenTaken => "another application service has this as_token",

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::SendEvent;
 use super::message::is_plain_edit;
-use crate::access::event_kinds::{ENCRYPTED, MEMBER};
+use crate::access::event_kinds::{CALL_MEMBER, ENCRYPTED, MEMBER};
 use crate::access::history::Membership;
 use crate::access::room_state::parse;
 use crate::access::rooms::{may_join_restricted, takes_knocks};
@@ -39,7 +39,9 @@ impl SendEvent {
     /// Calls `visit` for each text that `text` and [`Self::formatted_text`] leave out, and keeps its changes.
     #[doc(hidden)]
     pub fn visit_further_texts(&mut self, visit: &mut dyn FnMut(&mut String)) {
-        if self.kind == ENCRYPTED && self.state_key.is_none() {
+        // No client shows the strings of a call's membership, and a check that refuses links would stop every call.
+        let is_call_member = self.kind == CALL_MEMBER && self.state_key.is_some();
+        if is_call_member || (self.kind == ENCRYPTED && self.state_key.is_none()) {
             return;
         }
         let before = parse(&self.content);

@@ -7,7 +7,7 @@ use super::words::is_marked_as_ended;
 use super::{STATE_OVERHEAD_BYTES, Timeline};
 use crate::access::bans;
 use crate::access::event_ids::Point;
-use crate::access::event_kinds::{MEMBER, POWER_LEVELS, SPACE_CHILD};
+use crate::access::event_kinds::{CALL_MEMBER, MEMBER, POWER_LEVELS, SPACE_CHILD};
 use crate::access::history::Membership;
 use crate::access::level_text;
 use crate::access::room_state::{self, StoredContent, TimelineRow, state_name};
@@ -22,7 +22,7 @@ const REMOVED_IF_EMPTY: [&str; 6] = [
     "m.space.parent",
     "m.call.member",
     "m.rtc.member",
-    "org.matrix.msc3401.call.member",
+    CALL_MEMBER,
     "im.vector.modular.widgets",
 ];
 /// The pass goes from old to new events, so an event usually has one before it. Of a longer chain, this many go at once.

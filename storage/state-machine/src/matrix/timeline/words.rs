@@ -89,7 +89,8 @@ fn has_standard_name(event: &TimelineRow) -> bool {
         }
 }
 
-/// Returns whether the event has the mark [`ENDED`]. A client can send the same type and key, but that state is listed.
+/// Returns whether the event has the mark [`ENDED`], or is a call's leave that was dropped. A client can send the same type
+/// and key, but that state is listed.
 pub(super) fn is_marked_as_ended<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
@@ -97,6 +98,7 @@ pub(super) fn is_marked_as_ended<V: View + ?Sized>(
     event: &TimelineRow,
 ) -> Result<bool, Fatal> {
     let is_marked = event.kind == ERASED && event.state_key.as_deref() == Some(ENDED);
+    let is_marked = is_marked || (event.kind == CALL_MEMBER && event.state_key.is_some());
     Ok(is_marked && read.row(at::StateLog { room, point })?.is_none())
 }
 
@@ -125,13 +127,9 @@ impl<V: View> Timeline<'_, '_, V> {
     fn erase_name(&mut self, point: Point, event: &mut TimelineRow) -> Result<(), Fatal> {
         let room = self.room;
         let mut has_ended = is_marked_as_ended(&self.context.read(), room, point, event)?;
-        if let Some(key) = self.current_key(point, event)? {
+        if self.current_key(point, event)?.is_some() {
             has_ended = true;
-            let name = &state_name(&event.kind, key);
-            self.context.delete_invisible(at::RoomState { room, name });
-            let bytes = STATE_OVERHEAD_BYTES + event.kind.len() + key.len() + event.inline_content().len();
-            self.row.state_bytes = self.row.state_bytes.saturating_sub(bytes as u64);
-            self.store(Touched::Timeline { room });
+            self.drop_state(point, event);
         }
         // It stays a state event, because a later one may refer to it.
         if let Some(key) = &mut event.state_key {
@@ -141,6 +139,17 @@ impl<V: View> Timeline<'_, '_, V> {
         }
         ERASED.clone_into(&mut event.kind);
         Ok(())
+    }
+
+    /// Takes a current event out of the state. It stays in the timeline.
+    pub(crate) fn drop_state(&mut self, point: Point, event: &TimelineRow) {
+        let (room, key) = (self.room, event.state_key.as_deref().unwrap_or_default());
+        let name = &state_name(&event.kind, key);
+        self.context.delete_invisible(at::RoomState { room, name });
+        self.context.delete_invisible(at::StateLog { room, point });
+        let bytes = STATE_OVERHEAD_BYTES + event.kind.len() + key.len() + event.inline_content().len();
+        self.row.state_bytes = self.row.state_bytes.saturating_sub(bytes as u64);
+        self.store(Touched::Timeline { room });
     }
 
     /// Redacts an event unless it has a native form, which the native rules of a bulk redaction decide about.

@@ -17,6 +17,7 @@ use crate::world::World;
 const FOUNDING: &str = r#"
     raise-version 7
     matrix-enable x
+    OpenRoomsToCalls
     SetLinkPreviews true
     SetMailServer Some smtp.test 25 2 None chat@a.test https://a.test 1000
     keep-sign-in-key 1
@@ -132,6 +133,8 @@ const WEEK: &str = r#"
     @ada call hall peer{n}
     @ada PutScheduled later hall Some {soon} text None None None None 0 0
     @ada CancelScheduled later
+    @{a} DelayEvent {n} 1000 None 1 org.example.custom None {} None None None None None
+    @{a} UpdateDelayed {n} 1
     @ada batch busy hello times=10
     @boss update-room hall title=Week{n}
     @{a} update-user {a} display_name=Name{n}
@@ -145,6 +148,7 @@ const WEEK: &str = r#"
     @boss matrix-state 1 m.room.topic {"topic":"week{n}"}
     @boss matrix-state 1 m.call.member state_key=call{n} {"n":1}
     @boss matrix-state 1 m.call.member state_key=call{n} {}
+    @boss matrix-state 1 org.matrix.msc3401.call.member state_key=_@boss:x_{n} {"application":"m.call"}
     @boss matrix-state 1 org.example.status state_key=job{n} {"n":1}
     @boss matrix-redact 1 {event}
     @boss ban matrix:2 bot
