@@ -58,15 +58,15 @@ def test_an_edited_comment_keeps_its_html_but_not_the_quotation(quoted, ada, bob
     relation = {"rel_type": "m.replace", "event_id": sent.event_id}
     ok(ada.matrix.send_event(room, "m.room.message", {**new, "m.new_content": new, "m.relates_to": relation}))
 
-    def shown():
+    def latest_html():
         return bob.last_event(room)["content"]["m.new_content"].get("formatted_body")
 
     assert bob.messages(room)[-1]["html"] == f"{comment}</p>"
-    assert shown() == f"{comment}</p><blockquote>{ada.name} wrote:<br>The Sencha<br>has come.</blockquote>"
+    assert latest_html() == f"{comment}</p><blockquote>{ada.name} wrote:<br>The Sencha<br>has come.</blockquote>"
     since = bob.sync()["next_batch"]
     ok(ada.matrix.redact(original))
     until(lambda: bob.sync(since).get("rooms", {}).get("join", {}).get(room.id))
-    assert shown() == f"{comment}</p><blockquote>The message is no longer available.</blockquote>"
+    assert latest_html() == f"{comment}</p><blockquote>The message is no longer available.</blockquote>"
     assert "Sencha" not in json.dumps([ada.events(room), ada.messages(room)])
 
 

@@ -209,7 +209,7 @@ impl Forwardable {
         {
             return Err(ChatRefusal::NotForwardable.into());
         }
-        let inner = reading::places(read, (room, seq))?;
+        let inner = reading::chain_of(read, (room, seq))?;
         if inner.len() >= DEPTH_MAX {
             return Err(ChatRefusal::ForwardTooDeep.into());
         }

@@ -72,7 +72,7 @@ pub(crate) fn follow<V: View + ?Sized>(
 }
 
 /// Returns the places of the messages that a message shows. It reads none of them, because each can be large.
-pub(super) fn places<V: View + ?Sized>(
+pub(super) fn chain_of<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (mut room, mut seq): (RoomId, Seq),
 ) -> Result<Vec<(RoomId, Seq)>, Fatal> {
