@@ -12,7 +12,7 @@ use quorate_state_machine::matrix::{GetMatrix, RoomIndex};
 use tokio::sync::Semaphore;
 
 use crate::app_services::AppServices;
-use crate::delayed::Delays;
+use crate::delayed::memory::Delays;
 use crate::error::Error;
 use crate::oauth::assistants::clients::Fetches;
 use crate::oauth::device_grant::Polls;
@@ -20,6 +20,10 @@ use crate::push::counts::CountCache;
 use crate::sync::devices::SyncNotes;
 use crate::sync::indexing::INDEXED_ROOMS_MIN;
 use crate::sync::notifier::Notifier;
+
+/// A node creates this many LiveKit rooms at once, so that the leader has connections left for removals. Further requests
+/// wait.
+const ROOM_CREATIONS_MAX: usize = 4;
 
 pub(crate) struct App {
     pub(crate) service: Arc<Service>,
@@ -47,7 +51,7 @@ impl App {
             app_services: AppServices::default(),
             delays: Delays::default(),
             document_fetches: Fetches::default(),
-            room_creations: Semaphore::new(crate::rtc::CREATIONS_MAX),
+            room_creations: Semaphore::new(ROOM_CREATIONS_MAX),
             device_polls: Polls::default(),
             server_name: OnceLock::new(),
         }

@@ -14,9 +14,9 @@ use quorate_client::wire::{CheckAnswer, CheckEvent, CheckRequest, CheckedMessage
 use quorate_state_machine::chat::edits::UpdateMessage;
 use quorate_state_machine::chat::previews::LinkPreview;
 use quorate_state_machine::engine::command::Patch;
-use quorate_state_machine::matrix::{PlanTextChecks, TextPlace};
+use quorate_state_machine::matrix::{PlanTextChecks, SendEvent, TextPlace};
 use quorate_state_machine::moderation::checks::{CheckPlan, OnFailure, PlanChecks, PutCheck};
-use quorate_state_machine::{Caller, Command, EditMessage, Envelope, SendMessages, Topic, fields};
+use quorate_state_machine::{Caller, Command, Conditions, EditMessage, Envelope, SendMessages, SpaceId, Topic, fields};
 use serde_json::value::RawValue;
 use tokio::sync::watch;
 
@@ -399,6 +399,27 @@ async fn check_preview(service: &Service, destination: TextPlace, preview: &mut 
 }
 
 impl Service {
+    /// Returns a stored Matrix event of the caller as the checks accept it now.
+    #[doc(hidden)]
+    pub async fn check_event(&self, caller: Caller, event: SendEvent) -> Result<SendEvent, Error> {
+        let mut envelope = Envelope {
+            space: SpaceId::MAIN,
+            caller,
+            request_id: String::new(),
+            idempotency: None,
+            conditions: Conditions::default(),
+            command: event.into(),
+        };
+        if self.checks.may_apply(&self.replica, &envelope) {
+            let deadline = Instant::now() + self.limits.request_timeout;
+            Box::pin(run(self, &mut envelope, deadline, "")).await?;
+        }
+        match envelope.command {
+            Command::SendEvent(event) => Ok(event),
+            _ => unreachable!("checks change only the texts of a command"),
+        }
+    }
+
     /// Checks the status that a user shows with their presence. It is not stored, so no command has it.
     #[doc(hidden)]
     pub async fn check_status(&self, caller: &Caller, status: Option<&str>) -> Result<(), Error> {

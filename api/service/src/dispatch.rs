@@ -131,6 +131,7 @@ fn runs_audited_commands(command: &Command) -> bool {
         }
         Command::SendEvent(_)
         | Command::CreateMatrixRoom(_)
+        | Command::UpdateDelayed(_)
         | Command::UpgradeRoom(_)
         | Command::EditDevices(_)
         | Command::Approve(_)

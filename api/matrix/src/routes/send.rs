@@ -1,27 +1,32 @@
-//! Sending messages, state events and redactions, and reporting messages.
+//! Sending messages, state events and redactions.
+
+pub(super) mod delayed;
 
 use http::StatusCode;
-use quorate_state_machine::limits::TITLE_BYTES_MAX;
 use quorate_state_machine::matrix::kinds::{CANONICAL_ALIAS, MEMBER, REDACTION, TOMBSTONE};
 use quorate_state_machine::matrix::{EventId, SendEvent};
-use quorate_state_machine::{Code, ReportMessage, RoomId};
+use quorate_state_machine::{Code, RoomId};
 use serde_json::{Value, json};
 
 use super::members::BAD_STATE;
-use crate::call::{Call, Reply, reply, reply_empty};
+use crate::call::{Call, Reply, parse_json, reply};
 use crate::error::Error;
 
 pub(super) async fn send(call: &Call<'_>) -> Reply {
-    let (room, kind, content) = (call.room_in_path()?, call.segment("type"), call.content()?);
-    let event = match kind {
-        REDACTION => redaction(room, content["redacts"].as_str().unwrap_or_default(), &content)?,
-        _ => SendEvent::new(room, kind, &content),
-    };
-    let mut sent = write(call, event).await;
+    let content = call.content()?;
+    let mut sent = write(call, message(call, &content)?).await;
     if content["m.relates_to"]["rel_type"] == "m.thread" {
         sent = sent.map_err(|error| error.on(Code::Invalid, StatusCode::BAD_REQUEST, "M_UNKNOWN"));
     }
     sent.map_err(|error| error.on(Code::AlreadyExists, StatusCode::BAD_REQUEST, "M_DUPLICATE_ANNOTATION"))
+}
+
+/// Returns an event that is not state.
+fn message(call: &Call<'_>, content: &Value) -> Result<SendEvent, Error> {
+    match (call.room_in_path()?, call.segment("type")) {
+        (room, REDACTION) => redaction(room, content["redacts"].as_str().unwrap_or_default(), content),
+        (room, kind) => Ok(SendEvent::new(room, kind, content)),
+    }
 }
 
 pub(super) async fn redact(call: &Call<'_>) -> Reply {
@@ -54,8 +59,17 @@ pub(super) async fn state(call: &Call<'_>) -> Reply {
     }
 }
 
-async fn write(call: &Call<'_>, mut event: SendEvent) -> Reply {
-    if event.kind == TOMBSTONE && call.content()?["replacement_room"] == call.segment("room") {
+async fn write(call: &Call<'_>, event: SendEvent) -> Reply {
+    let event = completed(call, event)?;
+    match delayed::in_query(call)? {
+        Some(delay_ms) => Box::pin(delayed::schedule(call, event, delay_ms)).await,
+        None => reply(json!({ "event_id": call.write(event).await?.to_string() })),
+    }
+}
+
+/// Adds what the path and the query say about the event.
+fn completed(call: &Call<'_>, mut event: SendEvent) -> Result<SendEvent, Error> {
+    if event.kind == TOMBSTONE && parse_json::<Value>(&event.content)?["replacement_room"] == call.segment("room") {
         return Err(Error::bad_request("M_UNKNOWN", "a room cannot replace itself"));
     }
     event.transaction_id = Some(call.segment("transaction"))
@@ -64,27 +78,5 @@ async fn write(call: &Call<'_>, mut event: SendEvent) -> Reply {
     if call.app_service.is_some() {
         event.sent_at_ms = call.parsed("ts")?;
     }
-    reply(json!({ "event_id": call.write(event).await?.to_string() }))
-}
-
-/// Makes a native report, which the admins and the room's moderators see.
-pub(super) async fn report(call: &Call<'_>) -> Reply {
-    let ((room, point), body) = (call.event_in_path()?, call.content()?);
-    let read = call.read(false, |state| match state.find_room(room)? {
-        Some(room) if room.event(point)?.is_some() => Ok(Some(room.native_name()?)),
-        _ => Ok(None),
-    });
-    let room = read
-        .await?
-        .ok_or_else(|| Error::not_found("there is no such event, or you may not read it"))?;
-    let seq = point
-        .seq()
-        .ok_or_else(|| Error::invalid("only messages can be reported"))?;
-    let reason = body["reason"]
-        .as_str()
-        .unwrap_or_default()
-        .replace(char::is_control, " ");
-    let reason = reason[..reason.floor_char_boundary(TITLE_BYTES_MAX)].to_owned();
-    call.write(ReportMessage { room, seq, reason }).await?;
-    reply_empty()
+    Ok(event)
 }

@@ -63,7 +63,8 @@ impl Service {
     }
 
     /// Counts one event of this size against [`RATE`].
-    pub(super) fn charge_ephemeral(&self, user: UserId, bytes: usize) -> Result<(), Error> {
+    #[doc(hidden)]
+    pub fn charge_ephemeral(&self, user: UserId, bytes: usize) -> Result<(), Error> {
         let kib = u32::try_from(bytes >> 10).unwrap_or(u32::MAX);
         let wait_s = self.ephemeral_rate.check(&user).retry_after_s();
         match wait_s.or_else(|| self.ephemeral_rate.check_more(&user, kib)?.retry_after_s()) {

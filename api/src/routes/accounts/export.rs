@@ -61,7 +61,7 @@ const PIECES_MAX: usize = 2;
 /// How often a long scan sends some bytes, so that a proxy does not close the connection as idle.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(5);
 
-const MATRIX_FILES: [(&str, MatrixData); 9] = [
+const MATRIX_FILES: [(&str, MatrixData); 11] = [
     ("messages", MatrixData::Messages),
     ("events", MatrixData::Events),
     ("account-data", MatrixData::AccountData),
@@ -71,6 +71,8 @@ const MATRIX_FILES: [(&str, MatrixData); 9] = [
     ("key-backups", MatrixData::KeyBackups),
     ("backup-keys", MatrixData::BackupKeys),
     ("avatar", MatrixData::Avatar),
+    ("delayed-events", MatrixData::DelayedEvents),
+    ("profile-fields", MatrixData::ProfileFields),
 ];
 
 type Failure = Box<dyn Error + Send + Sync>;

@@ -226,6 +226,12 @@ impl Topic {
         Self::named("checks", "")
     }
 
+    /// Returns the topic for any change of the queue of delayed events.
+    #[doc(hidden)]
+    pub fn delayed_events() -> Self {
+        Self::named("delayed events", "")
+    }
+
     /// Returns the topic for the settings and deliveries of a group or a hook.
     pub(crate) fn queue(queue: &Queue) -> Self {
         Self::named(queue.kind.as_str(), &queue.name)

@@ -8,6 +8,7 @@ use crate::chat::rooms::members_may::SetMembersMay;
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
 use crate::feeds::audit::AuditResult;
+use crate::matrix::send::delayed::is_call_leave;
 use crate::{Command, Envelope, Fatal, Identity, UpdateUser, UserRole, View};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,6 +67,9 @@ pub fn admission(view: &dyn View, envelope: &Envelope) -> Result<Admission, Fata
             ..
         }) if matches!(update.retention.0, Patch::Set(_)) => by_admin()?,
         Command::SendEvent(event) if event.is_removal() => by_admin()?,
+        Command::PutProfileField(put) if put.value.is_none() => by_admin()?,
+        Command::UpdateDelayed(update) if update.action.only_ends() => by_admin()?,
+        Command::SendDelayed(send) if send.checked.as_deref().is_none_or(is_call_leave) => by_admin()?,
         Command::PutAlias(alias) if alias.room.is_none() => by_admin()?,
         // These record an admin's action on the cluster. Other notes wait in memory.
         Command::NoteAudit(audit) if audit.notes.iter().all(|note| note.end == AuditResult::Begun) => true,

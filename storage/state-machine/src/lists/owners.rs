@@ -46,6 +46,7 @@ pub(super) fn report(_: &at::Report, row: &RowOf<at::Report>) -> Vec<Owner> {
             )
         })
         .chain([reporter])
+        .chain(row.subject.0.and(row.accused()).map(Owner::user))
         .collect()
 }
 
@@ -143,6 +144,10 @@ pub(super) fn related(_: &at::Related, row: &RowOf<at::Related>) -> Vec<Owner> {
 
 pub(super) fn account_data(_: &at::AccountData<'_>, row: &RowOf<at::AccountData<'static>>) -> Vec<Owner> {
     matrix_ids(&row.content)
+}
+
+pub(super) fn delayed_event(_: &at::Delayed, row: &RowOf<at::Delayed>) -> Vec<Owner> {
+    row.texts().flat_map(matrix_ids).collect()
 }
 
 pub(super) fn alias(_: &at::Alias<'_>, row: &RowOf<at::Alias<'static>>) -> Vec<Owner> {

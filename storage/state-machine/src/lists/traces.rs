@@ -33,6 +33,7 @@ use crate::engine::version::{HASHED_KEYS, OWNERS, UNDO};
 use crate::entity::RoomKind;
 use crate::lists::keys::{self, Key};
 use crate::lists::retained::RetainedRoomRow;
+use crate::matrix::DELAYED_EVENTS;
 use crate::matrix::erasure::ErasedIds;
 pub(crate) use crate::matrix::users::is_made_from;
 use crate::moderation::bulk_redactions::PurgeRow;
@@ -232,6 +233,7 @@ pub(crate) fn groups(version: u32) -> Vec<KeyGroup> {
     groups.extend((version >= UNDO).then(KeyGroup::all::<at::RetainedRoom>));
     groups.extend((version >= HASHED_KEYS).then(KeyGroup::all::<at::KeyedRefusal>));
     groups.extend((version >= BUTTONS).then(KeyGroup::all::<at::Press>));
+    groups.extend((version >= DELAYED_EVENTS).then(KeyGroup::all::<at::Delayed>));
     #[cfg(test)]
     groups.push(KeyGroup::all::<at::Example>());
     groups

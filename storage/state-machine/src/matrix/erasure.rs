@@ -3,9 +3,10 @@
 
 use serde_json::json;
 
-use super::devices::to_device::{self, ToDeviceRow};
+use super::devices::inbox::{self, ToDeviceRow};
 use super::directory;
 use super::rows::{AccountDataRow, AliasRow, OriginalRow, RelatedRow};
+use super::send::delayed::DelayedRow;
 use super::timeline::{Timeline, redacted_content, store_event};
 use crate::access::content::decode_unrestricted;
 use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, NAME, REDACTION, TOPIC};
@@ -62,7 +63,7 @@ impl ErasedIds {
                 let event = decode_unrestricted::<TimelineRow>(value)?;
                 has_id || self.has(event.sender) || self.is_subject_of(&event)
             }
-            Key::Original(_) | Key::Related(_) | Key::AccountData(_) => has_id,
+            Key::Original(_) | Key::Related(_) | Key::AccountData(_) | Key::Delayed(_) => has_id,
             Key::Predecessor(_) => PredecessorRow::from_bytes(value)?
                 .authors
                 .values()
@@ -109,9 +110,14 @@ impl ErasedIds {
                 self.replace_in(&mut row.content);
                 context.put_invisible(key, &row);
             }
+            Key::Delayed(key) => {
+                let mut row = DelayedRow::from_bytes(value)?;
+                row.texts_mut().for_each(|text| self.replace_in(text));
+                context.put_invisible(key, &row);
+            }
             Key::Predecessor(key) => self.erase_copies(context, key.room)?,
             Key::Alias(_) => directory::erase_aliases(context, AliasRow::from_bytes(value)?.room)?,
-            Key::ToDevice(key) => to_device::delete(context, key, &Row::from_bytes(value)?)?,
+            Key::ToDevice(key) => inbox::delete(context, key, &Row::from_bytes(value)?)?,
             Key::UserSignature(key) => context.delete_invisible(key),
             _ => {}
         }

@@ -48,6 +48,8 @@ fn listed_as(kind: grants::Kind) -> Kind {
         grants::Kind::InviteLink => Kind::InviteLink,
         // The link of a file is not stored, and ends with its session.
         grants::Kind::Session | grants::Kind::FileLink => Kind::Session,
+        // A delayed event ends with its session too.
+        grants::Kind::DelayedEvent => Kind::Session,
         grants::Kind::Key => Kind::Key,
         grants::Kind::Assistant => Kind::App,
         grants::Kind::Device => Kind::Device,

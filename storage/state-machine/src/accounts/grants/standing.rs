@@ -49,6 +49,7 @@ kinds! {
     Device = "device", OfSession;
     Pusher = "pusher", OfSession;
     Scheduled = "scheduled_message", Made;
+    DelayedEvent = "delayed_event", OfSession;
     Digest = "digest", Mail;
     /// A membership that a login's group has given.
     LoginRoom = "login_room", OfLogin;

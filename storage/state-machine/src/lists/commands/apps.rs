@@ -99,7 +99,10 @@ fn is_chat(command: &Command) -> bool {
         | Command::PinMessage(_)
         | Command::RemoveLinkPreview(_)
         | Command::ReportMessage(_)
+        | Command::ReportSubject(_)
         | Command::SendEvent(_)
+        | Command::DelayEvent(_)
+        | Command::UpdateDelayed(_)
         | Command::IfUnencrypted(
             IfUnencrypted::Send(_)
             | IfUnencrypted::Stream(_)
@@ -148,6 +151,7 @@ fn is_chat(command: &Command) -> bool {
         | Command::PutAccountData(_)
         | Command::EditPushRule(_)
         | Command::SetAvatarUri(_)
+        | Command::PutProfileField(_)
         // The app's own device and session, and encryption.
         | Command::EndSession(_)
         | Command::NoteKeyUse(_)

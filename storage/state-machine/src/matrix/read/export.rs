@@ -15,8 +15,10 @@ use crate::matrix::devices::DeviceRow;
 use crate::matrix::devices::key_backup::{BackupKeyRow, KeyBackupsRow};
 use crate::matrix::pushers::PushersRow;
 use crate::matrix::rows::{AccountDataRow, OriginalRow};
+use crate::matrix::send::delayed::DelayedRow;
 use crate::matrix::timeline::related_key;
 use crate::matrix::uploads::UserMediaRow;
+use crate::matrix::users::profile_fields::ProfileFieldsRow;
 use crate::matrix::{PutAccountData, SigningKeys};
 use crate::moderation::export::{self, MadeItem, MadePage};
 
@@ -34,6 +36,8 @@ pub enum MatrixData {
     BackupKeys,
     /// An avatar that is no file here.
     Avatar,
+    DelayedEvents,
+    ProfileFields,
 }
 
 /// Like [`export::ListMade`]. Each item is JSON.
@@ -66,7 +70,9 @@ impl TypedQuery for ListMatrixData {
             MatrixData::SigningKeys => private(KeyGroup::of::<at::SigningKeys>(who.id)),
             MatrixData::KeyBackups => private(KeyGroup::of::<at::KeyBackups>(who.id)),
             MatrixData::BackupKeys => private(KeyGroup::of::<at::BackupKey>(who.id)),
+            MatrixData::DelayedEvents => private(KeyGroup::of::<at::Delayed>(who.id)),
             MatrixData::Avatar => private(KeyGroup::of::<at::UserMedia>(who.id)),
+            MatrixData::ProfileFields => private(KeyGroup::of::<at::ProfileFields>(who.id)),
         };
         let line = |item: Value| MadeItem::Json(item.to_string());
         Ok(export::page(rows, |key, value| {
@@ -124,6 +130,13 @@ fn item<V: View + ?Sized>(
             let room = (key.room != PutAccountData::GLOBAL).then(|| room_id(key.room, &server_name));
             json!({ "room_id": room, "type": key.kind, "content": parse(&AccountDataRow::from_bytes(value)?.content) })
         }
+        Key::Delayed(key) => {
+            let it = DelayedRow::from_bytes(value)?.shown(key);
+            json!({
+                "room_id": room_id(it.room, &server_name), "type": it.event.kind, "state_key": it.state_key,
+                "content": parse(&it.event.content), "delay_ms": it.delay_ms, "delayed_since_ts": it.since_ms,
+            })
+        }
         Key::MatrixDevice(key) => {
             let row = DeviceRow::from_bytes(value)?;
             json!({
@@ -135,6 +148,7 @@ fn item<V: View + ?Sized>(
             Some(uri) => json!({ "avatar_url": uri }),
             None => return Ok(None),
         },
+        Key::ProfileFields(_) => parse(&ProfileFieldsRow::from_bytes(value)?.0),
         Key::Pushers(_) => {
             let pushers: Value = PushersRow::from_bytes(value)?
                 .0
