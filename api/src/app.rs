@@ -4,6 +4,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use quorate_service::Service;
+use quorate_service::auth::oidc::renewal::Renewals;
 use quorate_service::sync::hub::Hub;
 
 use crate::bus::Bus;
@@ -19,6 +20,7 @@ pub(crate) struct App {
     pub(crate) message_cache: MessageCache,
     pub(crate) hub: Arc<Hub>,
     pub(crate) bus: Bus,
+    pub(crate) renewals: Renewals,
 }
 
 impl App {
@@ -28,6 +30,7 @@ impl App {
             message_cache: MessageCache::new(&service.metrics),
             hub: service.add_hub(ENCODING),
             bus: Bus::new(&service.metrics.registry),
+            renewals: Renewals::start(&service),
             service,
         })
     }

@@ -515,6 +515,21 @@ tests:
               summary: 'a cannot send e-mail'
               runbook: 'OPERATIONS.md#alarms'
 
+  - name: one renewal fails, and later they keep failing
+    interval: 1m
+    input_series:
+      - {series: 'quorate_login_renewals_total{job="quorate", instance="a", result="failed"}', values: '0x5 1x60 2+1x60'}
+    alert_rule_test:
+      - alertname: QuorateLoginRenewalFails
+        eval_time: 60m
+      - alertname: QuorateLoginRenewalFails
+        eval_time: 120m
+        exp_alerts:
+          - exp_labels: {job: quorate, severity: warning}
+            exp_annotations:
+              summary: 'The sessions of Matrix apps cannot be renewed at a login'
+              runbook: 'OPERATIONS.md#alarms'
+
   - name: an app for phones keeps failing at one node, and recovers at another
     interval: 1m
     input_series:

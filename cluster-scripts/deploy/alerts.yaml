@@ -343,6 +343,15 @@ groups:
           summary: '{{ $labels.instance }} cannot send e-mail'
           runbook: 'OPERATIONS.md#alarms'
 
+      # A renewal that fails is tried again within 22 minutes.
+      - alert: QuorateLoginRenewalFails
+        expr: sum by (job) (increase(quorate_login_renewals_total{result="failed"}[30m])) > 0
+        for: 45m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The sessions of Matrix apps cannot be renewed at a login'
+          runbook: 'OPERATIONS.md#alarms'
+
       - alert: QuoratePushAppFails
         expr: quorate_push_apps_failing > 0
         for: 10m

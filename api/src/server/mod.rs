@@ -289,7 +289,7 @@ impl Server {
             self.force_close.cancel();
             self.connections.wait().await;
         }
-        tokio::join!(self.app.finish(), self.app.bus.finish());
+        tokio::join!(self.app.finish(), self.app.bus.finish(), self.app.renewals.finish());
     }
 
     fn count_cut(&self, reason: &str) {

@@ -7,9 +7,12 @@
 //! A cookie ties the second step to the browser of the first. The app's verifier ties the third step to the app.
 
 mod exchange;
+mod offline;
+#[doc(hidden)]
+pub mod renewal;
 
 use std::collections::HashMap;
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::hmac;
@@ -28,11 +31,11 @@ use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use self::exchange::Refused;
-use super::issuers::refusals;
+use self::exchange::{Fault, Refused};
 use super::issuers::{
     Claims, Issuers, JWT_BYTES_MAX, KnownIssuer, OpenIdClient, VerifiedToken, check_audience, quote, unauthenticated,
 };
+use super::issuers::{fetch, refusals};
 use super::sealed::{Opened, Sealed, Sealer};
 use super::sign_in::{self, SignedIn};
 use super::{apps, token};
@@ -46,8 +49,8 @@ use crate::service::Service;
 pub const FLOW_LIFETIME: Duration = Duration::from_mins(25);
 /// It travels in `state`, and issuers limit the length of URLs.
 pub const RETURN_TO_BYTES_MAX: usize = 512;
-/// The lifetime of a session if the issuer has no `session_ttl`. Many issuers report no sign-outs, so a person
-/// whom they dismiss keeps access for this long.
+/// For how long a sign-in or a renewal counts if the issuer has no `session_ttl`. Many issuers report no sign-outs, so a
+/// person whom they dismiss keeps access for this long.
 const SESSION_TTL_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// A sign-in that has begun.
@@ -62,6 +65,37 @@ struct Flow {
     /// Whether the node has added the scope `email` to those of the settings.
     #[serde(default)]
     adds_email: bool,
+    /// Whether the node has added the scope that asks for a refresh token.
+    #[serde(default)]
+    adds_offline: bool,
+    /// Whether a refresh token is kept if the issuer gives one.
+    #[serde(default)]
+    wants_token: bool,
+    #[serde(default)]
+    left_out: LeftOut,
+}
+
+/// The scopes that the node does not add, because the issuer has refused an earlier attempt.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+struct LeftOut {
+    email: bool,
+    offline: bool,
+}
+
+impl Flow {
+    /// Returns what to leave out if this error of the issuer may be about an added scope. It does not say which, so up
+    /// to three further attempts try all combinations.
+    fn fewer_scopes(&self, error: &str) -> Option<LeftOut> {
+        let (email, offline) = match error {
+            // Okta denies access if no rule allows the scope. Others refuse the `prompt` that comes with it.
+            "invalid_scope" | "access_denied" | "consent_required" | "invalid_request" if self.adds_offline => {
+                (self.left_out.email, true)
+            }
+            "invalid_scope" if self.adds_email => (true, false),
+            _ => return None,
+        };
+        Some(LeftOut { email, offline })
+    }
 }
 
 impl Sealed for Flow {
@@ -77,6 +111,8 @@ struct Ticket {
     person: Result<SignedPerson, String>,
     /// The address of the Matrix client that gets the ticket. The ticket can then only begin a session of that app.
     app: Option<String>,
+    /// The issuer's refresh token.
+    refresh: Option<String>,
 }
 
 /// A [`VerifiedToken`] as JSON, signed with the client's secret. The cluster's own key is in every backup, and must not be
@@ -136,23 +172,26 @@ pub struct Start<'a> {
 /// Returns the issuer's URL that the browser must open. If the issuer cannot be reached, returns the app's URL with a ticket
 /// that says so.
 pub async fn begin(service: &Service, context: &Context<'_>, start: Start<'_>) -> Result<Url, Error> {
-    begin_with(service, context, start, true).await
+    begin_with(service, context, start, LeftOut::default()).await
 }
 
 async fn begin_with(
     service: &Service,
     context: &Context<'_>,
     start: Start<'_>,
-    may_add_email: bool,
+    left_out: LeftOut,
 ) -> Result<Url, Error> {
     let settings = service.settings();
     let (issuer, client) = find(&settings.issuers, start.name)?;
     let return_to = check_return_to(service, start.return_to)?;
-    let adds_email = may_add_email
+    let adds_email = !left_out.email
         && (issuer.options.trust_email).unwrap_or_else(|| service.replica.has_mail())
         && !client.scopes.iter().any(|scope| scope == "email");
-    let flow = Flow {
+    let mut flow = Flow {
         adds_email,
+        adds_offline: false,
+        wants_token: offline::is_wanted(service, context, issuer, &return_to).await?,
+        left_out,
         name: start.name.to_owned(),
         return_to: start.return_to.to_owned(),
         browser: start.browser.to_owned(),
@@ -168,12 +207,17 @@ async fn begin_with(
             return Ok(with_result(return_to, &sealer, flow, Err(error)));
         }
     };
+    flow.adds_offline = flow.wants_token
+        && !left_out.offline
+        && provider.has_offline_scope
+        && !client.scopes.iter().any(|scope| scope == offline::SCOPE);
     let state = sealer.seal(&flow, SystemTime::now());
     let challenge = PkceCodeChallenge::from_code_verifier_sha256(&PkceCodeVerifier::new(flow.verifier));
     let scopes = ["openid".to_owned()].into_iter().chain(client.scopes.clone());
     let scopes = scopes.chain(adds_email.then(|| "email".to_owned()));
+    let scopes = scopes.chain(flow.adds_offline.then(|| offline::SCOPE.to_owned()));
     let callback = RedirectUrl::new(start.callback).map_err(|error| Error::internal(error.to_string(), false))?;
-    let (url, _) = BasicClient::new(ClientId::new(client.id.clone()))
+    let (mut url, _) = BasicClient::new(ClientId::new(client.id.clone()))
         .set_auth_uri(AuthUrl::from_url(provider.authorization_endpoint))
         .set_redirect_uri(callback)
         .authorize_url(|| CsrfToken::new(state))
@@ -181,6 +225,10 @@ async fn begin_with(
         .add_extra_param("nonce", flow.nonce)
         .set_pkce_challenge(challenge)
         .url();
+    if flow.wants_token {
+        let added = offline::parameters(&url);
+        url.query_pairs_mut().extend_pairs(added);
+    }
     Ok(url)
 }
 
@@ -194,8 +242,8 @@ pub struct Callback<'a> {
     pub browser: Option<&'a str>,
 }
 
-/// Returns the app's URL that the browser must open, with a ticket in its fragment. If the issuer has refused the scope
-/// `email`, returns the issuer's URL for another attempt.
+/// Returns the app's URL that the browser must open, with a ticket in its fragment. If the issuer has refused a scope
+/// that the node has added, returns the issuer's URL for another attempt.
 pub async fn finish(service: &Service, context: &Context<'_>, callback: Callback<'_>) -> Result<Url, Error> {
     let settings = service.settings();
     let (issuer, client) = find(&settings.issuers, callback.name)?;
@@ -205,48 +253,58 @@ pub async fn finish(service: &Service, context: &Context<'_>, callback: Callback
     let opened = opened.filter(|opened| opened.value.name == callback.name);
     let opened = opened.ok_or_else(|| Error::bad_request("state: this sign-in did not begin here; begin it again"))?;
     let url = check_return_to(service, &opened.value.return_to)?;
-    // The issuer may not allow this client the scope that the node has added. That must not keep anybody out.
+    // The issuer may not allow this client a scope that the node has added. That must not keep anybody out.
     let (flow, error) = (&opened.value, callback.query.get("error"));
-    if flow.adds_email && error.is_some_and(|error| error == "invalid_scope") && callback.browser == Some(&flow.browser)
-    {
+    let again = |left_out| {
         let start = Start {
             name: callback.name,
-            callback: callback.callback,
+            callback: callback.callback.clone(),
             return_to: &flow.return_to,
             challenge: flow.challenge.as_deref(),
             browser: &flow.browser,
         };
-        return begin_with(service, context, start, false).await;
+        Box::pin(begin_with(service, context, start, left_out))
+    };
+    if let Some(left_out) = error.and_then(|error| flow.fewer_scopes(error))
+        && callback.browser == Some(&flow.browser)
+    {
+        return again(left_out).await;
     }
     let person = match code_of(&opened, &callback, issuer) {
         Ok(code) => {
             // Each callback makes the node call the issuer, and anybody can send one.
-            service.sign_ins.check(context.request.address(), &opened.value.nonce)?;
-            let redeemed = redeem(
-                service,
-                context,
-                (issuer, client),
-                &opened.value,
-                code,
-                callback.callback,
-            )
-            .await;
+            service.sign_ins.check(context.request.address(), &flow.nonce)?;
+            let redeemed = redeem(service, context, (issuer, client), flow, &code, &callback.callback).await;
+            let Some(redeemed) = redeemed.transpose() else {
+                let (email, offline) = (flow.left_out.email, true);
+                return again(LeftOut { email, offline }).await;
+            };
             let name = callback.name;
             redeemed.inspect_err(|error| tracing::warn!(issuer = name, error.detail, "a sign-in at an issuer failed"))
         }
         Err(why) => Err(Error::unauthenticated(why)),
     };
     let person = person.inspect_err(|error| sign_in::note_refused(service, context, AuditAction::SignIn, None, error));
-    let person = person.map(|person| SignedPerson::new(&person, client, &opened.value.nonce));
+    let person = person.map(|(person, refresh)| (SignedPerson::new(&person, client, &flow.nonce), refresh));
     Ok(with_result(url, &sealer, opened.value, person))
 }
 
 /// Adds a ticket with the flow's result to the app's URL.
-fn with_result(mut url: Url, sealer: &Sealer, flow: Flow, person: Result<SignedPerson, Error>) -> Url {
+fn with_result(
+    mut url: Url,
+    sealer: &Sealer,
+    flow: Flow,
+    result: Result<(SignedPerson, Option<String>), Error>,
+) -> Url {
+    let (person, refresh) = match result {
+        Ok((person, refresh)) => (Ok(person), refresh),
+        Err(error) => (Err(error.detail), None),
+    };
     let ticket = Ticket {
         nonce: flow.nonce,
         challenge: flow.challenge,
-        person: person.map_err(|error| error.detail),
+        person,
+        refresh,
         app: apps::behind(&url).map(|app| app.address),
     };
     let ticket = sealer.seal(&ticket, SystemTime::now());
@@ -279,11 +337,13 @@ pub async fn with_invited_ticket(
         .await?
         .open::<Ticket>(ticket, SystemTime::now());
     let app = opened.as_mut().and_then(|opened| opened.value.app.take());
+    let refresh = opened.as_mut().and_then(|opened| opened.value.refresh.take());
     let (nonce, person) = accept(&service.settings().issuers, opened, verifier).map_err(Error::unauthenticated)?;
+    let renewal = refresh.and_then(|it| offline::renewal(service, &person, it, (app.is_some(), device.as_deref())));
     let (token, lack) = (token::new(), person.lack.clone());
     let mut command = sign_in::command_for(service, context, person, token::hash(&token))?;
     (command.sign_in.device, command.sign_in.flow) = (device, Some(token::hash(&nonce)));
-    command.invitation.0 = invitation.map(token::hash);
+    (command.invitation.0, command.renewal.0) = (invitation.map(token::hash), renewal.map(Box::new));
     if let Some(address) = app {
         let version = service.query_as_root(context, GetVersion::default(), Level::Linearizable);
         command.app.0 = (version.await? >= APPS).then_some(App { address, name: None });
@@ -402,38 +462,46 @@ fn code_of(flow: &Opened<Flow>, callback: &Callback<'_>, issuer: &KnownIssuer) -
     query.get("code").cloned().ok_or_else(refused)
 }
 
-/// Exchanges the code for an ID token, and verifies that token.
+/// Exchanges the code for an ID token, and verifies that token. Returns the person and their refresh token, or `None` if
+/// the sign-in must begin again without asking for one.
 async fn redeem(
     service: &Service,
     context: &Context<'_>,
     (issuer, client): (&KnownIssuer, &OpenIdClient),
     flow: &Flow,
-    code: String,
-    callback: String,
-) -> Result<VerifiedToken, Error> {
+    code: &str,
+    callback: &str,
+) -> Result<Option<(VerifiedToken, Option<String>)>, Error> {
     let failed = |_: &Error| service.metrics.note_login(&client.name, false);
     let provider = issuer.provider(context.deadline).await.inspect_err(failed)?;
     let fields = [
         ("grant_type", "authorization_code"),
-        ("code", code.as_str()),
+        ("code", code),
         ("code_verifier", flow.verifier.as_str()),
-        ("redirect_uri", callback.as_str()),
+        ("redirect_uri", callback),
     ];
-    let tokens = exchange::tokens(&issuer.fetcher, &provider, client, &fields).await;
-    let tokens = tokens.map_err(|Refused { why, blames_code }| {
-        // Anybody can send a wrong code, so that says nothing about the issuer.
-        if !blames_code {
-            service.metrics.note_login(&client.name, false);
+    let tokens = match exchange::tokens(&issuer.fetcher, &provider, client, &fields, fetch::TIMEOUT).await {
+        Ok(tokens) => tokens,
+        Err(Refused { fault, .. }) if fault == Fault::OfflineScope && flow.adds_offline => return Ok(None),
+        Err(Refused { why, fault }) => {
+            // Anybody can send a wrong code, so that says nothing about the issuer.
+            if !matches!(fault, Fault::Grant | Fault::Request) {
+                service.metrics.note_login(&client.name, false);
+            }
+            return Err(Error::unauthenticated(format!(
+                "the issuer did not accept the code: {why}"
+            )));
         }
-        Error::unauthenticated(format!("the issuer did not accept the code: {why}"))
-    })?;
-    let decoded = issuer.decode(&tokens.id_token, context.deadline).await;
+    };
+    let missing = || Error::unauthenticated("the issuer did not accept the code: its answer has no ID token");
+    let id_token = tokens.id.as_ref().ok_or_else(missing).inspect_err(failed)?;
+    let decoded = issuer.decode(id_token, context.deadline).await;
     let mut claims = decoded.inspect_err(failed)?;
     check_id_token(&claims, &client.id, &flow.nonce).inspect_err(failed)?;
     let mut is_complete = true;
     // Some issuers put the profile and the groups only into this answer.
     if let Some(url) = &provider.userinfo_endpoint {
-        let info = user_info(context, issuer, url, &tokens.access_token).await;
+        let info = user_info(context.deadline, issuer, url, &tokens.access).await;
         if let Err(why) = info.and_then(|info| merge(&mut claims, info)) {
             if issuer.lacks_decisive_claim(&claims) {
                 return Err(Error::unauthenticated(why)).inspect_err(failed);
@@ -445,35 +513,40 @@ async fn redeem(
     service.metrics.note_login(&client.name, true);
     refusals::record(service, context, issuer.refused_identities(&claims)).await;
     let mut person = issuer.read_part(&claims, is_complete, SystemTime::now())?;
-    person.ttl_ms = issuer.settings.session_ttl_ms.unwrap_or(SESSION_TTL_MS);
-    Ok(person)
+    person.ttl_ms = ttl_ms_of(issuer);
+    let refresh = (flow.wants_token).then(|| offline::token_of(service, client, tokens, person.ttl_ms));
+    Ok(Some((person, refresh.flatten())))
+}
+
+fn ttl_ms_of(issuer: &KnownIssuer) -> u64 {
+    issuer.settings.session_ttl_ms.unwrap_or(SESSION_TTL_MS)
 }
 
 /// Checks what OpenID Connect Core, section 3.1.3.7, asks beyond the signature, the issuer and the time.
 fn check_id_token(claims: &Claims, client_id: &String, nonce: &str) -> Result<(), Error> {
-    check_audience(claims, "aud", std::slice::from_ref(client_id))?;
-    if claims.contains_key("azp") {
-        check_audience(claims, "azp", std::slice::from_ref(client_id))?;
-    }
+    check_client(claims, client_id)?;
     match claims.get("nonce").and_then(Value::as_str) == Some(nonce) {
         true => Ok(()),
         false => Err(unauthenticated("the token belongs to another sign-in (`nonce`)")),
     }
 }
 
+fn check_client(claims: &Claims, client_id: &String) -> Result<(), Error> {
+    check_audience(claims, "aud", std::slice::from_ref(client_id))?;
+    match claims.contains_key("azp") {
+        true => check_audience(claims, "azp", std::slice::from_ref(client_id)),
+        false => Ok(()),
+    }
+}
+
 /// Returns the issuer's answer, which is a JSON object or a signed token (OpenID Connect Core, section 5.3.2).
-async fn user_info(
-    context: &Context<'_>,
-    issuer: &KnownIssuer,
-    url: &Url,
-    access_token: &str,
-) -> Result<Claims, String> {
+async fn user_info(deadline: Instant, issuer: &KnownIssuer, url: &Url, access_token: &str) -> Result<Claims, String> {
     let bytes = issuer.fetcher.get(url.as_str(), Some(access_token)).await?;
     if let Ok(info) = serde_json::from_slice::<Claims>(&bytes) {
         return Ok(info);
     }
     let jwt = String::from_utf8_lossy(bytes.trim_ascii());
-    let info = issuer.decode_with(&jwt, &[], context.deadline).await;
+    let info = issuer.decode_with(&jwt, &[], deadline).await;
     info.map_err(|error| format!("{url}: the answer is not a JSON object; {}", error.detail))
 }
 
@@ -623,6 +696,7 @@ mod tests {
                 challenge: None,
                 person: Ok(SignedPerson::new(&person, &client(secret), "n")),
                 app: None,
+                refresh: None,
             };
             assert_eq!(
                 accept(&issuers, Some(Opened { value, is_late }), None).is_ok(),

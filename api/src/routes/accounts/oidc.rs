@@ -22,7 +22,8 @@ const RETURN_TO: Parameter = Parameter::optional(
     "return_to",
     || json!({"type": "string", "maxLength": RETURN_TO_BYTES_MAX, "description": "The limit is in bytes."}),
     "The page to which the browser returns after the sign-in. Its origin must be a node, `--public-url` or a \
-     `--cors-origin`. Defaults to the cluster's own page.",
+     `--cors-origin`. Defaults to the cluster's own page. With the fragment `#matrix_app`, a Matrix app that the \
+     user approves in the new session is renewed at the issuer.",
 );
 const CHALLENGE: Parameter = Parameter::optional(
     "challenge",

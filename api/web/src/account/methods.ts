@@ -2,6 +2,7 @@ import { QuorateError, type SignInMethods, type Ticket, takeTicket } from "@quor
 import { useEffect, useState } from "preact/hooks";
 import { chat, errorText } from "../chat.js";
 import { t } from "../texts.js";
+import { noteReturn } from "./issuers.js";
 
 /** The label of a session that this page begins. */
 export const device = navigator.userAgent.replace(/^Mozilla\/5\.0 /, "").slice(0, 128);
@@ -38,7 +39,7 @@ export async function signInOrResume(): Promise<unknown> {
     return chat.resume();
   }
   invitation = /^#invite=(\w+)/.exec(location.hash)?.[1];
-  return chat.signIn({ ...ticket, device, invite: invitation }).catch((error: unknown) => {
+  return chat.signIn({ ...ticket, device, invite: invitation }).then(noteReturn, (error: unknown) => {
     invitation = undefined;
     throw error;
   });

@@ -1,10 +1,11 @@
-import { QuorateError, leaveForIssuer } from "@quorate/client";
+import { QuorateError } from "@quorate/client";
 import { fieldValue } from "@quorate/react/internal";
 import type { TargetedSubmitEvent, VNode } from "preact";
 import { useState } from "preact/hooks";
 import { chat, errorText } from "../chat.js";
 import { CodeField, PasskeyAddress } from "./fields.js";
 import { canUsePasskeys, device, failureText, isUnderPath, useMethods } from "./methods.js";
+import { goToIssuer } from "./issuers.js";
 import { LanguagePicker, LicencesLink } from "./controls.js";
 import { hrefOf } from "../routing/route.js";
 import { TeamHeading } from "../team/name.js";
@@ -110,7 +111,7 @@ export function SignIn({ notice, welcome = t.welcome, wantsAccount = false, chil
               key={issuer.name}
               type="button"
               onClick={() => {
-                attempt(() => leaveForIssuer(issuer));
+                attempt(() => goToIssuer(issuer));
               }}
             >
               {t.signInWith(issuer.label)}

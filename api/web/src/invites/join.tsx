@@ -1,12 +1,13 @@
 // What an invite link shows.
 
-import { type InvitePreview, QuorateError, leaveForIssuer } from "@quorate/client";
+import { type InvitePreview, QuorateError } from "@quorate/client";
 import { LoadStatus, fieldValue, useLoaded, useStore } from "@quorate/react/internal";
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { cameBackTo, device, useMethods } from "../account/methods.js";
 import { SignIn } from "../account/sign-in.js";
 import { mistakeInName, userNameOf } from "../account/user-name.js";
+import { goToIssuer } from "../account/issuers.js";
 import { chat, runAction } from "../chat.js";
 import { replace } from "../routing/route.js";
 import { Card, SignedIn } from "../setup/card.js";
@@ -144,7 +145,7 @@ function Join({ link: token, invite, notice, leave }: Required<Properties> & { i
             key={issuer.name}
             class="qr-main"
             type="button"
-            onClick={() => void runAction(() => leaveForIssuer(issuer))}
+            onClick={() => void runAction(() => goToIssuer(issuer))}
           >
             {t.signInWith(issuer.label)}
           </button>

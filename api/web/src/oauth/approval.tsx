@@ -1,8 +1,9 @@
-import { type Confirmation, QuorateError, leaveForIssuer } from "@quorate/client";
+import { type Confirmation, QuorateError } from "@quorate/client";
 import { fieldValue } from "@quorate/react/internal";
 import type { ComponentChildren, VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { CodeField } from "../account/fields.js";
+import { goToIssuer } from "../account/issuers.js";
 import { canUsePasskeys, failureText, useMethods } from "../account/methods.js";
 import { chat, runAction } from "../chat.js";
 import { Card } from "../setup/card.js";
@@ -132,7 +133,7 @@ export function Approval({ title, label, isDanger, mistakeIn, work, cancel, fini
       {ways
         && !chat.suspension
         && methods?.issuers.map((issuer) => (
-          <button key={issuer.name} type="button" onClick={() => void runAction(() => leaveForIssuer(issuer))}>
+          <button key={issuer.name} type="button" onClick={() => void runAction(() => goToIssuer(issuer))}>
             {t.signInWith(issuer.label)}
           </button>
         ))}

@@ -50,6 +50,7 @@ function AppConsent({ link, notice }: { link: string; notice: string }): VNode {
   };
   return (
     <Entrance
+      isForApp
       notice={notice}
       welcome={oauthTexts().signInFirst}
       wantsAccount={new URLSearchParams(link).get("prompt")?.includes("create") === true}

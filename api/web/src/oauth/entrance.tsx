@@ -1,6 +1,7 @@
 import { fieldValue, useStore } from "@quorate/react/internal";
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
+import { goToIssuer, purpose, takePlainIssuer } from "../account/issuers.js";
 import { SignIn } from "../account/sign-in.js";
 import { chat } from "../chat.js";
 import { JoinView } from "../invites/join.js";
@@ -13,6 +14,8 @@ interface Properties {
   /** Replaces the usual greeting of the sign-in form. */
   welcome?: string;
   wantsAccount?: boolean;
+  /** Whether the user is about to approve a Matrix app. */
+  isForApp?: boolean;
   children: VNode;
 }
 
@@ -23,6 +26,7 @@ export function Entrance(props: Properties): VNode {
   // The token of the invite link. It is empty while the form asks for it.
   const [invite, setInvite] = useState<string>();
   const [problem, setProblem] = useState("");
+  const isLeaving = useSignInForApp(props.isForApp === true);
   const leave = () => {
     setInvite(undefined);
   };
@@ -30,7 +34,7 @@ export function Entrance(props: Properties): VNode {
     return <JoinView link={invite} leave={leave} />;
   }
   if (chat.me) {
-    return props.children;
+    return isLeaving ? <main class="sign-in" aria-busy="true" /> : props.children;
   }
   if (invite === undefined) {
     return (
@@ -69,4 +73,29 @@ export function Entrance(props: Properties): VNode {
       </button>
     </Card>
   );
+}
+
+/** Returns true while the page sends a signed-in user to their login again, so that the app can stay signed in. */
+function useSignInForApp(isForApp: boolean): boolean {
+  const [isLeaving, setIsLeaving] = useState(false);
+  const isSignedIn = Boolean(chat.me);
+  useLayoutEffect(() => {
+    purpose.isForApp = isForApp;
+    const name = isForApp && isSignedIn ? takePlainIssuer() : "";
+    const leave = async () => {
+      const issuer = (await chat.quorate.signInMethods()).issuers.find((it) => it.name === name);
+      await (issuer && goToIssuer(issuer));
+      return issuer !== undefined;
+    };
+    if (name) {
+      setIsLeaving(true);
+      void leave()
+        .catch(() => false)
+        .then(setIsLeaving);
+    }
+    return () => {
+      purpose.isForApp = false;
+    };
+  }, [isForApp, isSignedIn]);
+  return isLeaving;
 }

@@ -51,6 +51,8 @@ pub(super) struct IssuerSettings {
     link_imported: Option<OneOrMore>,
     trust_email: Option<bool>,
     drop_domain: Option<bool>,
+    renew: Option<bool>,
+    one_refresh_token: Option<bool>,
     #[serde(default)]
     rooms: BTreeMap<String, ClaimTest>,
     /// An issuer that the cluster stores has these in place of `secret_file` and `client_secret_file`.
@@ -269,6 +271,7 @@ mod tests {
             (format!("{URL}client_id = \"c\""), "found by discovery"),
             ("client_id = \"c\"".to_owned(), "relative URL"),
             (format!("{URL}scopes = \"groups\""), "need client_id"),
+            (format!("{URL}renew = true"), "need client_id"),
             (format!("{URL}admin = true"), "name of a claim"),
             (
                 format!("{URL}admin = {{ claim = \"groups\", value = [] }}"),

@@ -9,6 +9,8 @@ pub mod imported;
 pub mod login;
 #[doc(hidden)]
 pub mod logout;
+#[doc(hidden)]
+pub mod renewal;
 
 use self::login::Clues;
 use crate::accounts::grants::logins;
@@ -189,18 +191,19 @@ impl Rules for SignInWithIssuer {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<SessionCreated>, Stop> {
-        self.run(context, Clues::default(), &[], None)
+        self.run(context, Clues::default(), &[], None, None)
     }
 }
 
 impl SignInWithIssuer {
-    /// The arguments are those of [`login::SignInWithLogin`].
+    /// The arguments are those of [`login::SignInWithLogin`]. With `idle_ms`, a use of the session prolongs it.
     fn run<V: View>(
         self,
         context: &mut Context<'_, V>,
         clues: Clues<'_>,
         rooms: &[(String, bool)],
         app: Option<App>,
+        idle_ms: Option<u64>,
     ) -> Result<Applied<SessionCreated>, Stop> {
         check_root(&context.caller)?;
         context.check_conditions(None)?;
@@ -209,13 +212,38 @@ impl SignInWithIssuer {
         clues.follow(context, &self)?;
         let user = self.find_or_create(context)?;
         suspensions::check(&context.read(), &user, context.now_ms())?;
+        // The session begins last, because its id is the command's last revision.
+        let doubt = self.follow_issuer(context, &user, clues.trusted_address, rooms)?;
+        // The issuer decides whether its users need a second factor.
+        let set_terms = |terms: &mut SessionTerms| (terms.is_verified, terms.push_ttl_ms) = (true, self.push_ttl_ms);
+        if self.prolongs {
+            let prolonged = sessions::prolong(context, self.token, user.name, self.ttl_ms)?;
+            sessions::change(context, self.token, set_terms)?;
+            return Ok(prolonged);
+        }
+        let mut session = NewSession::new(self.token, self.device, idle_ms.unwrap_or(self.ttl_ms));
+        session.is_renewable = idle_ms.is_some();
+        set_terms(&mut session.terms);
+        session.doubt = doubt;
+        session.app = app;
+        sessions::begin(context, user, session)
+    }
+
+    /// Applies all that the issuer says about the user. Returns the doubt about their identity.
+    fn follow_issuer<V: View>(
+        &self,
+        context: &mut Context<'_, V>,
+        user: &ResolvedUser,
+        trusted_address: Option<&str>,
+        rooms: &[(String, bool)],
+    ) -> Result<Doubt, Stop> {
         logins::vouch(context, user.id)?;
         let doubt = self.doubt(context, user.id)?;
-        if let Some(address) = clues.trusted_address {
+        if let Some(address) = trusted_address {
             let identities: Vec<_> = self.identities().collect();
             vouching::follow_login(context, user.id, &identities, address, doubt)?;
         }
-        follow(context, &user, self.statement, doubt)?;
+        follow(context, user, self.statement.clone(), doubt)?;
         addresses::ask_owner_once(context, user.id)?;
         context.submit(PendingChange::Arrived(user.id))?;
         let mut issuers = vec![self.identity.issuer.as_str()];
@@ -225,22 +253,10 @@ impl SignInWithIssuer {
             }
         }
         last_use::note(context, user.id, Used::of(&self.identity))?;
-        // The session begins last, because its id is the command's last revision.
         for room in rooms {
-            context.submit(PendingChange::RoomIssued(&issuers, &user, room))?;
+            context.submit(PendingChange::RoomIssued(&issuers, user, room))?;
         }
-        // The issuer decides whether its users need a second factor.
-        let set_terms = |terms: &mut SessionTerms| (terms.is_verified, terms.push_ttl_ms) = (true, self.push_ttl_ms);
-        if self.prolongs {
-            let prolonged = sessions::prolong(context, self.token, user.name, self.ttl_ms)?;
-            sessions::change(context, self.token, set_terms)?;
-            return Ok(prolonged);
-        }
-        let mut session = NewSession::new(self.token, self.device, self.ttl_ms);
-        set_terms(&mut session.terms);
-        session.doubt = doubt;
-        session.app = app;
-        sessions::begin(context, user, session)
+        Ok(doubt)
     }
 }
 

@@ -28,7 +28,7 @@ use self::lifecycle::end;
 pub(crate) use self::lifecycle::expire_early;
 pub(crate) use self::lifecycle::{
     KeepSession, NEVER, NewSession, SessionTerms, begin, change, end_all, expire, own_terms, prolong, renew,
-    require_valid, rows_of, time_out, wake_all,
+    require_valid, rows_of, store, time_out, wake_all,
 };
 use self::row::UserSessionRow;
 use crate::accounts::in_person::{self, Doubt, Way};

@@ -181,6 +181,8 @@ actions! {
     ConnectAssistant = "assistant.connect";
     #[doc(hidden)]
     DisconnectAssistant = "assistant.disconnect";
+    #[doc(hidden)]
+    RefusedRenewal = "session.renewal_refused";
 }
 
 impl AuditAction {

@@ -5,7 +5,7 @@
 //! - Revisions, user ids and room ids continue from the time in microseconds. No store makes a million changes a
 //!   second, so two clusters restored from the same backup never give the same number to different things.
 //! - Sessions, keys and password reset tokens are deleted, because they may have been revoked or used after the backup.
-//!   So is the key of challenges and tickets.
+//!   So is the key of challenges and tickets, and so are the issuers' refresh tokens, which a copy must not use up.
 //! - Devices are deleted with their sessions. So no notification is sent twice, and a test copy notifies nobody.
 //! - The SMTP server is removed with all mails and their links, for both of these reasons.
 //! - Matrix devices stay, but lose their pushers, one-time keys and inboxes, which may have been used after the backup.
@@ -153,6 +153,8 @@ impl NewEpoch {
             KeyGroup::all::<at::AppCodes>(),
             KeyGroup::all::<at::OwnSignIn>(),
             KeyGroup::all::<at::AppSession>(),
+            KeyGroup::all::<at::Renewal>(),
+            KeyGroup::all::<at::RenewalDue>(),
             KeyGroup::all::<at::PasswordToken>(),
             KeyGroup::all::<at::InviteLink>(),
             KeyGroup::all::<at::LinkTimer>(),
@@ -169,6 +171,7 @@ impl NewEpoch {
             KeyGroup::all::<at::KeyCounts>(),
             KeyGroup::all::<at::ToDevice>(),
             KeyGroup::all::<at::InboxSize>(),
+            KeyGroup::all::<at::InboxEntry>(),
             KeyGroup::all::<at::Pushers>(),
             KeyGroup::all::<at::PusherUsers>(),
             KeyGroup::all::<at::Lock>(),

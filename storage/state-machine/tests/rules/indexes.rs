@@ -111,6 +111,8 @@ pub(crate) fn check(world: &World) {
             Key::Backdated(it) => has(message(it.room, it.seq)),
             Key::Knock(it) => has(Key::Room(at::Room { room: it.room })) && has(user(it.user)),
             Key::AccessToken(_) => any!(Key::Session(_)),
+            Key::Renewal(it) => any!(Key::UserSession(session) if session.user == it.user),
+            Key::RenewalDue(at::RenewalDue { user, number, .. }) => has(Key::Renewal(at::Renewal { user, number })),
             Key::AppSession(it) => any!(Key::UserSession(session) if session.began == it.began),
             Key::OwnSignIn(at::OwnSignIn { user, began }) => has(Key::UserSession(at::UserSession { user, began })),
             Key::AppCodes(at::AppCodes { user: id }) | Key::UserMedia(at::UserMedia { user: id }) => {

@@ -11,6 +11,7 @@ use quorate_state_machine::{
     WaiterId, WaiterNode,
 };
 
+use crate::bus::{count, run};
 use crate::world::{PASSWORD_HASH, World, create_user, root, send_text};
 
 /// The start of the new epoch in microseconds of Unix time. It is in 2027.
@@ -272,4 +273,14 @@ fn a_restored_cluster_requires_accounts_fully_once_its_own_nodes_have_them() {
     assert_eq!(row(&new), EnforcementRow::Inherited);
     apply(&mut new, &all_on).unwrap();
     assert_eq!(row(&new), EnforcementRow::Required);
+}
+
+#[test]
+fn a_copy_has_no_refresh_token_of_an_issuer() {
+    let mut old = World::default();
+    for line in ["raise-version 7", "login idp ada 1 refresh=secret idle=9000"] {
+        run(&mut old, 0, line).response.unwrap();
+    }
+    let rows = |world: &World| count(world, |key| matches!(key, Key::Renewal(_) | Key::RenewalDue(_)));
+    assert_eq!((rows(&old), rows(&begin_new_epoch(&old, BEGINS_US))), (2, 0));
 }

@@ -19,11 +19,18 @@ interface Pending {
 /**
  * Sends the browser to an issuer of `signInMethods()`. It returns to `returnTo`, which must be at this page's origin. Call
  * `takeTicket()` there.
+ *
+ * Set `forMatrixApp` if the user will approve a Matrix app next. The nodes then ask the issuer for a refresh token, with
+ * which they keep that app signed in.
  */
-export async function leaveForIssuer(issuer: SignInIssuer, returnTo = location.href): Promise<void> {
+export async function leaveForIssuer(
+  issuer: SignInIssuer,
+  returnTo = location.href,
+  { forMatrixApp = false }: { forMatrixApp?: boolean } = {},
+): Promise<void> {
   const [url, back] = [new URL(issuer.url), new URL(returnTo, location.href)];
   const pending: Pending = { hash: back.hash };
-  back.hash = "";
+  back.hash = forMatrixApp ? "matrix_app" : "";
   // The nodes take a plus sign in a query literally.
   url.search = `return_to=${encodeURIComponent(back.href)}`;
   // Browsers compute hashes only on https and localhost.

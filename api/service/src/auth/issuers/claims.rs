@@ -31,7 +31,7 @@ pub struct VerifiedToken {
     pub(crate) issuer: String,
     subject: String,
     /// The token's own `sub`, which differs from `subject` if the settings name another claim.
-    sub: Option<String>,
+    pub(crate) sub: Option<String>,
     /// The token's own `iss`, which may be an alias.
     iss: String,
     user: String,
@@ -204,6 +204,10 @@ impl KnownIssuer {
         wanted.any(|claim| find(claims, claim).is_none())
     }
 
+    pub(crate) fn lacks_admin_claim(&self, claims: &Claims) -> bool {
+        (self.options.admin.as_ref()).is_some_and(|admin| find(claims, &admin.claim).is_none())
+    }
+
     /// Returns the command that signs the person in.
     pub(crate) fn command(&self, person: VerifiedToken, token: TokenHash) -> SignInWithLogin {
         let identity = person.identity();
@@ -251,6 +255,7 @@ impl KnownIssuer {
             app: Since::default(),
             trusted_address: Since(person.trusted_address),
             invitation: Since::default(),
+            renewal: Since::default(),
         }
     }
 }
@@ -299,7 +304,7 @@ fn has_any(value: &Value, wanted: &[String]) -> bool {
 }
 
 /// Returns a person's id. Some back ends send it as a number, which counts as its digits.
-pub(super) fn subject_of(claims: &Claims, claim: &str) -> Result<String, Error> {
+pub(crate) fn subject_of(claims: &Claims, claim: &str) -> Result<String, Error> {
     let subject = match find(claims, claim).ok_or_else(|| missing(claim))? {
         Value::String(text) => text.clone(),
         Value::Number(number) if !number.is_f64() => number.to_string(),

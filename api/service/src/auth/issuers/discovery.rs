@@ -14,6 +14,8 @@ pub(crate) struct Provider {
     pub(super) jwks_uri: Url,
     /// Whether it takes the client's secret only in the request's body.
     pub(crate) wants_secret_in_body: bool,
+    /// Whether it lists the scope that asks for a refresh token.
+    pub(crate) has_offline_scope: bool,
 }
 
 /// Returns the URL of an issuer's discovery document.
@@ -65,6 +67,8 @@ impl Provider {
             userinfo_endpoint: url("userinfo_endpoint").ok(),
             jwks_uri: url("jwks_uri")?,
             wants_secret_in_body: has("client_secret_post") && !has("client_secret_basic"),
+            has_offline_scope: (document["scopes_supported"].as_array())
+                .is_some_and(|all| all.iter().any(|scope| scope == "offline_access")),
         })
     }
 }

@@ -13,7 +13,7 @@ use crate::outgoing::Outgoing;
 
 /// The maximum size of a response. Issuers have only a few keys.
 pub(super) const BYTES_MAX: usize = 256 << 10;
-const TIMEOUT: Duration = Duration::from_secs(4);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Redirects are not followed, so that keys come only from the configured URL. Connections are not kept, because requests
 /// are rare and a kept connection may have died.
@@ -47,14 +47,18 @@ impl Fetcher {
     pub(crate) async fn get(&self, url: &str, token: Option<&str>) -> Result<Vec<u8>, String> {
         let request = CLIENT.clone()?.get(url);
         let request = token.into_iter().fold(request, reqwest::RequestBuilder::bearer_auth);
-        let answer = self.send(request.build().map_err(describe)?).await?;
+        let answer = self.send(request.build().map_err(describe)?, TIMEOUT).await?;
         match answer.status() {
             StatusCode::OK => Ok(answer.into_body()),
             status => Err(format!("{url}: the server answered {status}")),
         }
     }
 
-    pub(crate) async fn send(&self, request: reqwest::Request) -> Result<http::Response<Vec<u8>>, String> {
+    pub(crate) async fn send(
+        &self,
+        request: reqwest::Request,
+        timeout: Duration,
+    ) -> Result<http::Response<Vec<u8>>, String> {
         let url = request.url().clone();
         let receive = async {
             match self {
@@ -62,8 +66,8 @@ impl Fetcher {
                 Self::Restricted(outgoing) => Box::pin(send_through(outgoing, request)).await,
             }
         };
-        let received = tokio::time::timeout(TIMEOUT, receive).await;
-        let received = received.map_err(|_| format!("{url} did not answer within {TIMEOUT:?}"))?;
+        let received = tokio::time::timeout(timeout, receive).await;
+        let received = received.map_err(|_| format!("{url} did not answer within {timeout:?}"))?;
         received.map_err(|error| format!("{url}: {error}"))
     }
 }

@@ -27,7 +27,7 @@ use serde_json::Value;
 pub use jsonwebtoken::Algorithm as JwtAlgorithm;
 
 pub use self::claims::VerifiedToken;
-pub(super) use self::claims::{Claims, check_audience, quote, unauthenticated};
+pub(super) use self::claims::{Claims, check_audience, quote, subject_of, unauthenticated};
 use self::discovery::Provider;
 pub use self::discovery::discovery_url;
 use self::fetch::Fetcher;
@@ -196,6 +196,11 @@ impl KnownIssuer {
             options,
             fetcher,
         }
+    }
+
+    /// Returns whether the sessions of Matrix apps are renewed at this issuer.
+    pub(super) fn renews(&self) -> bool {
+        self.options.client.is_some() && self.options.renew.unwrap_or(self.settings.session_ttl_ms.is_none())
     }
 
     /// Returns all values of `iss` that its tokens may have.

@@ -36,6 +36,12 @@ pub struct IssuerOptions {
     /// Rooms, each with the condition for being a member.
     #[doc(hidden)]
     pub rooms: Vec<(String, Condition)>,
+    /// Whether the sessions of Matrix apps are renewed at the issuer. `None` means that they are without a `session_ttl`.
+    #[doc(hidden)]
+    pub renew: Option<bool>,
+    /// Whether each sign-in makes the person's earlier refresh token invalid.
+    #[doc(hidden)]
+    pub one_refresh_token: bool,
 }
 
 impl IssuerOptions {
@@ -61,6 +67,8 @@ impl Default for IssuerOptions {
             trust_email: None,
             drop_domain: false,
             rooms: Vec::new(),
+            renew: None,
+            one_refresh_token: false,
         }
     }
 }

@@ -18,7 +18,14 @@ pub(crate) async fn record(service: &Service, context: &Context<'_>, identities:
         return;
     }
     let version = service.query_as_root(context, GetVersion::default(), Level::Present);
-    if version.await.is_ok_and(|version| version >= GRANTS)
+    if version.await.is_ok_and(|version| version >= GRANTS) {
+        write(service, identities).await;
+    }
+}
+
+/// Like [`record`], for a refusal that no request has caused. The cluster must have the version [`GRANTS`].
+pub(crate) async fn write(service: &Service, identities: Vec<Identity>) {
+    if !identities.is_empty()
         && let Err(error) = propose(&service.replica, NoteRefusedLogin { identities }.into()).await
     {
         tracing::warn!(%error, "failed to record that a login has refused a person");

@@ -60,6 +60,10 @@ pub(super) fn parse(settings: &IssuerSettings) -> Result<IssuerOptions, String> 
     options.passwords = settings.passwords.unwrap_or(options.passwords);
     options.push_ttl_ms = settings.push_ttl.as_ref().map_or(Ok(0), |text| ttl("push_ttl", text))?;
     options.client = client(settings)?;
+    (options.renew, options.one_refresh_token) = (settings.renew, settings.one_refresh_token.unwrap_or_default());
+    if options.client.is_none() && (options.renew == Some(true) || options.one_refresh_token) {
+        return Err("renew and one_refresh_token need client_id".to_owned());
+    }
     options.trust_email = settings.trust_email;
     options.drop_domain = settings.drop_domain.unwrap_or_default();
     let domains = settings.link_imported.as_ref();

@@ -1,6 +1,7 @@
 //! For how long a login vouches for a person, and what follows when it refuses them.
 //!
-//! Nobody can ask a login about a person who is absent. So each sign-in vouches for a time that the policy sets.
+//! A login is asked about an absent person only while they have a Matrix app. So each sign-in and each renewal vouches
+//! for a time that the policy sets.
 
 use super::{Delegation, GRANTS, Grant, Kind, Rest, Standing, account};
 use crate::accounts::identities::{self, Identity};

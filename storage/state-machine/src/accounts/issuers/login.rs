@@ -1,5 +1,6 @@
 //! A sign-in through an issuer that may also link an imported account, give rooms, and be ended by the issuer.
 
+use super::renewal::{self, NewRenewal, RENEWALS};
 use super::{COMPANY_LOGIN, SignInWithIssuer, imported, logout};
 use crate::accounts::mail::{VOUCHERS, addresses, vouching};
 use crate::accounts::refusal::AccountRefusal;
@@ -28,6 +29,8 @@ pub struct SignInWithLogin {
     pub trusted_address: Since<7, Option<String>>,
     /// The token of the invitation at which the sign-in began.
     pub invitation: Since<7, Option<TokenHash>>,
+    /// Set if the issuer can be asked about the person again.
+    pub renewal: Since<7, Option<Box<NewRenewal>>>,
 }
 
 /// What a sign-in says about the account that an unknown identity belongs to.
@@ -81,6 +84,7 @@ impl Rules for SignInWithLogin {
         fields::optional(&self.trusted_address.0, addresses::check)?;
         logout::check(&self.logins)?;
         self.app.0.as_ref().map_or(Ok(()), App::check)?;
+        self.renewal.0.as_deref().map_or(Ok(()), NewRenewal::check)?;
         self.sign_in.check()
     }
 
@@ -95,8 +99,18 @@ impl Rules for SignInWithLogin {
                 .filter(|_| context.version >= VOUCHERS),
             invitation: self.invitation.0.filter(|_| context.version >= VOUCHERS),
         };
-        let session = self.sign_in.run(context, clues, &self.rooms, self.app.0)?;
+        let is_renewed = context.version >= RENEWALS && !self.sign_in.prolongs;
+        let renewal = self.renewal.0.filter(|_| is_renewed);
+        let terms = (self.sign_in.identity.issuer.clone(), self.sign_in.ttl_ms);
+        let idle_ms = renewal.as_ref().and_then(|it| it.idle_ms);
+        let mut session = self.sign_in.run(context, clues, &self.rooms, self.app.0, idle_ms)?;
         logout::set(context, token, self.logins)?;
+        if let Some(renewal) = renewal {
+            renewal::begin(context, token, terms, *renewal)?;
+            let expires_ms = context.read().require(at::Session { token })?.expires_ms;
+            let left_ms = expires_ms.saturating_sub(context.now_ms());
+            session.answer.expires_at_ms = context.wall_ms.saturating_add(left_ms);
+        }
         Ok(session)
     }
 }

@@ -6,6 +6,7 @@ use super::refresh;
 use crate::accounts::bot_keys::USER_KEYS_MAX;
 use crate::accounts::grants::{self, Grant, GrantedSessionRow};
 use crate::accounts::in_person::{Doubt, SessionDoubts};
+use crate::accounts::issuers::renewal;
 use crate::accounts::mail::vouching;
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::row::{SessionRow, UserSessionRow};
@@ -57,6 +58,9 @@ impl SessionRow {
     pub(super) fn extend_to(&mut self, at_ms: u64) {
         let latest_ms = self.rotation.0.latest_end_ms.unwrap_or(NEVER);
         self.expires_ms = self.expires_ms.max(at_ms.min(latest_ms));
+        if let Some(idle_until_ms) = self.renewal.0.as_mut().and_then(|it| it.idle_until_ms.as_mut()) {
+            *idle_until_ms = at_ms.max(*idle_until_ms);
+        }
     }
 }
 
@@ -159,6 +163,7 @@ pub(crate) fn begin<V: View>(
         app: Since(app.filter(|_| context.version >= APPS)),
         family: Since::default(),
         assistant: Since(assistant),
+        renewal: Since::default(),
     };
     AppRefusal::Blocked.unless(!apps::is_blocked(&context.read(), &session)?)?;
     apps::note_use(context, &session);
@@ -265,7 +270,7 @@ pub(crate) fn renew<V: View>(context: &mut Context<'_, V>, token: TokenHash, ttl
 }
 
 /// Stores a changed session and moves its timer. Takes no revision.
-pub(super) fn store<V: View>(context: &mut Context<'_, V>, token: TokenHash, session: &SessionRow) -> Result<(), Stop> {
+pub(crate) fn store<V: View>(context: &mut Context<'_, V>, token: TokenHash, session: &SessionRow) -> Result<(), Stop> {
     let before_ms = context.read().require(at::Session { token })?.timer_ms();
     let what = Expiring::Session(session.user, session.began);
     timers::reschedule(context, before_ms, session.timer_ms(), what)?;
@@ -349,6 +354,7 @@ pub(crate) fn time_out<V: View>(context: &mut Context<'_, V>, user: UserId, bega
     let what = Expiring::Session(user, began);
     timers::unset(context, session.timer_ms(), what);
     session.terms.0.is_kept_for_push = true;
+    renewal::leave(context, &mut session)?;
     timers::set(context, session.timer_ms(), what)?;
     context.put(at::Session { token }, &session);
     context.touch(Touched::Session { user });
@@ -402,8 +408,9 @@ pub(super) fn end<V: View>(
     began: Revision,
     token: TokenHash,
 ) -> Result<(), Stop> {
-    let session: SessionRow = context.read().require(at::Session { token })?;
+    let mut session: SessionRow = context.read().require(at::Session { token })?;
     timers::unset(context, session.timer_ms(), Expiring::Session(user, began));
+    renewal::leave(context, &mut session)?;
     context.delete(at::UserSession { user, began });
     context.delete(at::Session { token });
     grants::keys::note_end(context, &session)?;

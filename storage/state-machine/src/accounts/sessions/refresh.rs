@@ -266,6 +266,8 @@ pub(crate) fn start<V: View>(
     if session.terms.0.is_key || !session.rotation.0.pairs.is_empty() {
         return Err(Refusal::TokenUsed.into());
     }
+    // A session that is renewed at a login has its latest end already.
+    let latest_end_ms = latest_end_ms.or(session.rotation.0.latest_end_ms);
     (session.rotation.0.client, session.rotation.0.latest_end_ms) = (client, latest_end_ms);
     session.expires_ms = session.expires_ms.min(latest_end_ms.unwrap_or(u64::MAX));
     add(context, key, session, pair)

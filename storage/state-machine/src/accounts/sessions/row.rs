@@ -2,6 +2,7 @@
 
 use crate::accounts::grants::{Grant, Grantor};
 use crate::accounts::in_person::SessionDoubts;
+use crate::accounts::issuers::renewal::Renewed;
 use crate::accounts::sessions::SessionTerms;
 use crate::accounts::sessions::apps::App;
 use crate::accounts::sessions::refresh::Rotation;
@@ -31,6 +32,7 @@ pub(crate) struct SessionRow {
     /// The hash of the secret with which all of the session's refresh tokens begin. The first refresh sets it.
     pub(crate) family: Since<7, Option<TokenHash>>,
     pub(crate) assistant: Since<7, Option<Box<Assistant>>>,
+    pub(crate) renewal: Since<7, Option<Renewed>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

@@ -4,11 +4,12 @@
 //! The code of an [assistant](assistants) gives a session without a device, and needs no Matrix API.
 
 pub(crate) mod assistants;
+pub(crate) mod user_codes;
 
 use super::{EditDevices, LABEL_PREFIX, session_label};
 use crate::accounts::confirmation::CONFIRMED_MS;
 use crate::accounts::factors;
-use crate::accounts::issuers::logout;
+use crate::accounts::issuers::{logout, renewal};
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::sessions::apps::App;
 use crate::accounts::sessions::assistants::{ASSISTANTS, Consent, check_count};
@@ -310,11 +311,16 @@ impl RedeemCode {
             }
             None => (session_label(&self.device), self.app.0.clone()),
         };
+        let is_device = consent.is_none();
         let mut new = NewSession::new(self.session, Some(label), self.ttl_ms);
-        (new.is_renewable, new.app, new.consent) = (consent.is_none(), app, consent);
+        (new.is_renewable, new.app, new.consent) = (is_device, app, consent);
         sessions::begin(context, ResolvedUser::of(user, account), new)?;
-        logout::set(context, self.session, approver.logins.0)?;
-        refresh::start(context, self.session, self.pair, Some(self.client), latest_end_ms)
+        logout::set(context, self.session, approver.logins.0.clone())?;
+        refresh::start(context, self.session, self.pair, Some(self.client), latest_end_ms)?;
+        match is_device {
+            true => renewal::join(context, &approver, self.session, self.ttl_ms),
+            false => Ok(()),
+        }
     }
 }
 

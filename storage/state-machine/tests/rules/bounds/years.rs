@@ -39,7 +39,7 @@ const UNWRITTEN: &[(&str, &str)] = &[
     ),
     (
         "Newcomer Doubts Grants AppCodes OwnSignIn UserMedia Predecessors Successor Listener ReplacedReceipts \
-         Preferences HasKeywords",
+         Preferences HasKeywords OwnReports ProfileFields",
         "at most one for each user, session or membership",
     ),
     (
@@ -55,8 +55,16 @@ const UNWRITTEN: &[(&str, &str)] = &[
         "ForwardOf ForwardTask",
         "at most four for each forward until it is pruned, and the cleanup's tasks",
     ),
+    (
+        "UserCode EnteredCodes",
+        "a new code deletes expired ones, and one row of a bounded size for each user",
+    ),
     ("Press", "pruned when the journal has passed it"),
     ("ErasureRequest", "at most one for each user, until an admin answers it"),
+    (
+        "Renewal RenewalDue",
+        "at most one of each for each session, with the last of which they go",
+    ),
     (
         "AppSession AppBlocks AppSweep",
         "one for each session of an app, and two for the cluster",

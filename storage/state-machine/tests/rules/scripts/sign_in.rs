@@ -5,6 +5,9 @@ use quorate_state_machine::accounts::confirmation::{ChangePassword, ChangePasswo
 use quorate_state_machine::accounts::factors::{AddFactor, Factor, GetFactors, NewFactor, Passkey, RemoveFactor, Totp};
 use quorate_state_machine::accounts::issuers::login::SignInWithLogin;
 use quorate_state_machine::accounts::issuers::logout::EndLogins;
+use quorate_state_machine::accounts::issuers::renewal::{
+    ListDueRenewals, NewRenewal, RefreshToken, RenewLogin, RenewalStep,
+};
 use quorate_state_machine::accounts::issuers::{ConfirmWithIssuer, SignInWithIssuer, Statement};
 use quorate_state_machine::accounts::one_time::{GetSignInKey, KeepSignInKey};
 use quorate_state_machine::accounts::proofs::{CountGuess, Proof, SignInWithFactor};
@@ -113,18 +116,21 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
         "revoke-key" => RevokeKey::new(word(part), Revision(number(part))).into(),
         "use-key" => NoteKeyUse::default().into(),
         "issuer" => with_issuer(part).into(),
-        "login" => {
-            let rooms = [("gives", true), ("takes", false)].map(|(name, is_given)| Some((part.take(name)?, is_given)));
-            Command::from(SignInWithLogin {
-                rooms: rooms.into_iter().flatten().collect(),
-                address: part.take("address"),
-                logins: part.take("login").iter().map(|login| token_hash(login)).collect(),
-                app: app(part),
-                trusted_address: Since(part.take("trusted")),
-                invitation: Since(part.take("invitation").as_deref().map(token_hash)),
-                sign_in: Box::new(with_issuer(part)),
-            })
-        }
+        "login" => with_login(part).into(),
+        "renew-login" => Command::from(RenewLogin {
+            user: UserId(number(part)),
+            number: Revision(number(part)),
+            token: RefreshToken(word(part)).hash(),
+            step: match word(part).as_str() {
+                "begin" => RenewalStep::Begin,
+                "keep" => RenewalStep::Keep(RefreshToken(word(part))),
+                "vouch" => RenewalStep::Vouch(Box::new(with_login(part))),
+                "refuse" => RenewalStep::Refuse,
+                "stop" => RenewalStep::Stop(number(part)),
+                "pause" => RenewalStep::Pause,
+                other => panic!("{other} is no step of a renewal"),
+            },
+        }),
         "end-login" => Command::from(EndLogins {
             token: token_hash(&word(part)),
             logins: vec![token_hash(&word(part))],
@@ -138,6 +144,15 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
 
 pub(super) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<Vec<String>> {
     Some(match verb {
+        "due-renewals" => match world.query(caller, ListDueRenewals { now_ms: number(part) }).answer {
+            Ok(due) => {
+                let lines = due
+                    .iter()
+                    .map(|it| format!("{}@{} {}", it.person.subject, it.number, it.token.0));
+                vec![format!("due [{}]", lines.collect::<Vec<_>>().join(", "))]
+            }
+            Err(rejection) => vec![rejection.detail],
+        },
         "factors" => show::answer(&world.query(caller, GetFactors::new(part.take("user"))), |it| {
             let passkeys: Vec<_> = it.passkeys.iter().map(|one| (one.id.0, &one.name)).collect();
             let (totp, codes, may_add) = (it.has_totp, it.recovery_codes, it.may_add);
@@ -188,6 +203,27 @@ fn proof(part: &mut Part) -> Proof {
             challenge: token_hash(&word(part)),
         },
         other => panic!("{other} is no proof"),
+    }
+}
+
+fn with_login(part: &mut Part) -> SignInWithLogin {
+    let rooms = [("gives", true), ("takes", false)].map(|(name, is_given)| Some((part.take(name)?, is_given)));
+    let sign_in = Box::new(with_issuer(part));
+    let renewal = part.take("refresh").map(|token| NewRenewal {
+        token: RefreshToken(token),
+        sub: sign_in.identity.subject.clone(),
+        idle_ms: part.number("idle"),
+        is_only_token: part.take("only_token").is_some(),
+    });
+    SignInWithLogin {
+        rooms: rooms.into_iter().flatten().collect(),
+        address: part.take("address"),
+        logins: part.take("login").iter().map(|login| token_hash(login)).collect(),
+        app: app(part),
+        trusted_address: Since(part.take("trusted")),
+        invitation: Since(part.take("invitation").as_deref().map(token_hash)),
+        renewal: Since(renewal.map(Box::new)),
+        sign_in,
     }
 }
 
