@@ -57,6 +57,11 @@ impl Error {
         Self::new(StatusCode::SERVICE_UNAVAILABLE, "M_UNKNOWN", text)
     }
 
+    /// Returns whether the node or the cluster could not answer now.
+    pub(crate) fn is_temporary(&self) -> bool {
+        matches!(self.status.as_u16(), 429 | 503 | 504)
+    }
+
     pub(crate) fn with(mut self, name: &'static str, value: impl Into<Value>) -> Self {
         self.fields.push((name, value.into()));
         self

@@ -1,4 +1,5 @@
 //! Sign-in by OAuth 2.0 (ADR 42). This file has the discovery. A sign-in then passes `clients`, `consent` and `tokens`.
+//! `device_grant` replaces `consent` for a device that shows a code.
 //!
 //! `assistants` offers the same steps for `/mcp`, at paths that work without the Matrix API.
 
@@ -6,6 +7,7 @@ pub(crate) mod account;
 pub(crate) mod assistants;
 pub(crate) mod clients;
 pub(crate) mod consent;
+pub(crate) mod device_grant;
 pub(crate) mod tokens;
 
 use axum::body::Body;
@@ -18,7 +20,7 @@ use quorate_service::error::Cause;
 use quorate_service::replica::Level;
 use quorate_state_machine::TypedCommand;
 use quorate_state_machine::engine::version::{GetVersion, HOW_TO_RAISE};
-use quorate_state_machine::matrix::OAUTH;
+use quorate_state_machine::matrix::{DEVICE_GRANT, OAUTH};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
@@ -30,12 +32,13 @@ const GRANT_TYPES: [&str; 2] = ["authorization_code", "refresh_token"];
 
 pub(crate) async fn metadata(call: &Call<'_>) -> Reply {
     let issuer = issuer(call)?;
-    if call.query(call.anonymous(), Level::Local, GetVersion::default).await? < OAUTH {
+    let version = call.query(call.anonymous(), Level::Local, GetVersion::default).await?;
+    if version < OAUTH {
         return Err(not_offered(&format!(
             "OAuth needs cluster version {OAUTH}: {HOW_TO_RAISE}"
         )));
     }
-    reply(json!({
+    let mut body = json!({
         "issuer": issuer,
         "authorization_endpoint": format!("{issuer}authorize"),
         "token_endpoint": format!("{issuer}token"),
@@ -46,13 +49,22 @@ pub(crate) async fn metadata(call: &Call<'_>) -> Reply {
         "account_management_actions_supported": account::ACTIONS,
         "response_types_supported": ["code"],
         "response_modes_supported": ["query", "fragment"],
-        "grant_types_supported": GRANT_TYPES,
+        "grant_types_supported": grant_types(version >= DEVICE_GRANT),
         "code_challenge_methods_supported": ["S256"],
         "token_endpoint_auth_methods_supported": ["none"],
         "revocation_endpoint_auth_methods_supported": ["none"],
         "id_token_signing_alg_values_supported": ["none"],
         "prompt_values_supported": ["create"],
-    }))
+    });
+    if version >= DEVICE_GRANT {
+        body["device_authorization_endpoint"] = format!("{issuer}device").into();
+    }
+    reply(body)
+}
+
+fn grant_types(has_device_grant: bool) -> Vec<&'static str> {
+    let device = has_device_grant.then_some(device_grant::GRANT_TYPE);
+    GRANT_TYPES.into_iter().chain(device).collect()
 }
 
 /// Nothing is signed, but older versions of Element Web load this list.

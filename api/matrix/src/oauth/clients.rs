@@ -8,11 +8,12 @@ use http::StatusCode;
 use quorate_service::auth::apps::{self, is_loopback};
 use quorate_state_machine::accounts::sessions::apps::App;
 use quorate_state_machine::fields;
+use quorate_state_machine::matrix::DEVICE_GRANT;
 use reqwest::Url;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::{GRANT_TYPES, pack, public_url, refusal, unpack};
+use super::{device_grant, grant_types, pack, public_url, refusal, unpack};
 use crate::call::{Call, Reply};
 use crate::error::Error;
 
@@ -22,6 +23,8 @@ pub(super) const ID_BYTES_MAX: usize = 2048;
 #[derive(Serialize, Deserialize)]
 pub(super) struct Metadata {
     client_uri: String,
+    /// It is empty if the client uses only the device authorization grant.
+    #[serde(default)]
     redirect_uris: Vec<String>,
     #[serde(default)]
     application_type: Kind,
@@ -44,19 +47,28 @@ enum Kind {
 pub(crate) async fn register(call: &Call<'_>) -> Reply {
     public_url(call)?;
     let client = call.json::<Metadata>();
-    let client = client.map_err(|_| invalid("`client_uri` or `redirect_uris` is missing, or a field is malformed"))?;
+    let client = client.map_err(|_| invalid("`client_uri` is missing, or a field is malformed"))?;
     let id = pack(&client);
     Metadata::of(&id)?;
-    registered(&client, id)
+    let asked = call.content()?["grant_types"].take();
+    let wants_codes = (asked.as_array()).is_some_and(|all| all.contains(&Value::from(device_grant::GRANT_TYPE)));
+    let has_device_grant = wants_codes && call.has_version(DEVICE_GRANT).await?;
+    if client.redirect_uris.is_empty() && !has_device_grant {
+        return Err(refusal(
+            "invalid_redirect_uri",
+            "a client needs a redirect URI, unless it uses the device authorization grant",
+        ));
+    }
+    registered(&client, id, has_device_grant)
 }
 
 /// Answers a registration. RFC 7591 lets a server replace what it does not support.
-pub(super) fn registered(client: &impl Serialize, id: String) -> Reply {
+pub(super) fn registered(client: &impl Serialize, id: String, has_device_grant: bool) -> Reply {
     let mut body = json!(client);
     body["client_id"] = id.into();
     body["token_endpoint_auth_method"] = "none".into();
     body["response_types"] = json!(["code"]);
-    body["grant_types"] = json!(GRANT_TYPES);
+    body["grant_types"] = json!(grant_types(has_device_grant));
     Ok((StatusCode::CREATED, Json(body)).into_response())
 }
 
@@ -87,7 +99,7 @@ impl Metadata {
             url.fragment().is_none() && (is_native || is_at(&url, host))
         };
         let uris = &client.redirect_uris;
-        if uris.is_empty() || !uris.iter().all(|uri| parse(uri).is_some_and(is_allowed)) {
+        if !uris.iter().all(|uri| parse(uri).is_some_and(is_allowed)) {
             return Err(refusal(
                 "invalid_redirect_uri",
                 "each redirect URI must belong to the host of `client_uri`",
@@ -98,9 +110,18 @@ impl Metadata {
 
     /// Returns the app that gets its codes at this URI, by default at the first that it has registered.
     pub(super) fn app(&self, redirect_uri: Option<&str>) -> Option<App> {
-        let url = parse(redirect_uri.or(self.redirect_uris.first().map(String::as_str))?)?;
+        let Some(uri) = redirect_uri.or(self.redirect_uris.first().map(String::as_str)) else {
+            return Some(self.app_on_other_device());
+        };
         let home = parse(&self.client_uri)?;
-        Some(apps::at(&url, home.host_str(), self.client_name.clone()))
+        Some(apps::at(&parse(uri)?, home.host_str(), self.client_name.clone()))
+    }
+
+    /// Returns the app for the device authorization grant, in which no URL gets anything.
+    pub(super) fn app_on_other_device(&self) -> App {
+        let home = parse(&self.client_uri);
+        let host = home.as_ref().and_then(Url::host_str).unwrap_or_default();
+        apps::by_code(host, self.client_name.clone())
     }
 
     /// Returns the URL if the client has registered it. On loopback, any port will do.

@@ -19,7 +19,8 @@ use crate::error::Error;
 
 const SCOPE_PREFIXES: [&str; 2] = ["urn:matrix:client:", "urn:matrix:org.matrix.msc2967.client:"];
 /// The maximum length of `scope` and of `nonce`, which the code carries.
-const CARRIED_BYTES_MAX: usize = 512;
+pub(super) const CARRIED_BYTES_MAX: usize = 512;
+pub(super) const WRONG_SCOPE: &str = "the scope must name the client API and one device";
 /// The length of a SHA-256 hash in base64url.
 const CHALLENGE_BYTES: usize = 43;
 
@@ -105,7 +106,7 @@ fn client_of(call: &Call<'_>) -> Result<(Metadata, Url), Error> {
 async fn check_with_block(call: &Call<'_>, client: &Metadata) -> Result<Result<(String, String), Problem>, Error> {
     let address = client.app(call.param("redirect_uri")).map(|app| app.address);
     let checked = check(call, address.unwrap_or_default()).await?;
-    let problem = ("invalid_scope", "the scope must name the client API and one device");
+    let problem = ("invalid_scope", WRONG_SCOPE);
     Ok(checked.and_then(|()| parse_scope(param(call, "scope")).ok_or(problem)))
 }
 
@@ -138,7 +139,7 @@ fn check_parameters(call: &Call<'_>) -> Result<(), Problem> {
 }
 
 /// Returns the device's id, and the scope without its unknown words.
-fn parse_scope(scope: &str) -> Option<(String, String)> {
+pub(super) fn parse_scope(scope: &str) -> Option<(String, String)> {
     let (mut device, mut has_api, mut granted) = (None, false, Vec::new());
     for word in scope.split(' ') {
         let rest = SCOPE_PREFIXES.into_iter().find_map(|prefix| word.strip_prefix(prefix));

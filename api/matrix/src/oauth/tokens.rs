@@ -9,7 +9,7 @@ use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use quorate_service::auth::refresh::{self, Tokens};
 use quorate_service::auth::token;
 use quorate_service::replica::Level;
-use quorate_state_machine::accounts::sessions::apps::APPS;
+use quorate_state_machine::accounts::sessions::apps::{APPS, App};
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::matrix::{AppCode, EditDevices, FindCode, RedeemCode};
 use quorate_state_machine::{Caller, Code, EndSession, TokenHash, UserId};
@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use super::clients::Metadata;
 use super::consent::{Grant, hash_of};
-use super::{assistants, issuer, pack, refusal, unpack};
+use super::{assistants, device_grant, issuer, pack, refusal, unpack};
 use crate::call::{Call, Reply, reply, reply_empty, terms};
 use crate::error::{Error, UNKNOWN_TOKEN};
 use crate::routes::sessions::tokens::end_if_replayed;
@@ -26,16 +26,16 @@ use crate::routes::sessions::tokens::end_if_replayed;
 /// The lifetime of an ID token. It is long, because the client compares it with its own clock.
 const ID_TOKEN_TTL_S: u64 = 24 * 3600;
 
-struct Form(BTreeMap<String, String>);
+pub(super) struct Form(BTreeMap<String, String>);
 
 impl Form {
-    fn of(call: &Call<'_>) -> Self {
+    pub(super) fn of(call: &Call<'_>) -> Self {
         let mut url = Url::parse("form:/").expect("this is a URL");
         url.set_query(str::from_utf8(&call.body).ok());
         Self(url.query_pairs().into_owned().collect())
     }
 
-    fn get(&self, name: &str) -> Result<&str, Error> {
+    pub(super) fn get(&self, name: &str) -> Result<&str, Error> {
         let value = self.0.get(name).map(String::as_str);
         value.ok_or_else(|| refusal("invalid_request", &format!("the form has no `{name}`")))
     }
@@ -49,6 +49,7 @@ pub(crate) async fn grant(call: &Call<'_>) -> Reply {
     let granted = match form.get("grant_type")? {
         "authorization_code" => redeem(call, &form).await,
         "refresh_token" => renew(call, &form).await,
+        device_grant::GRANT_TYPE if !call.is_for_assistants() => Box::pin(device_grant::poll(call, &form)).await,
         _ => Err(refusal(
             "unsupported_grant_type",
             "this server takes only codes and refresh tokens",
@@ -62,26 +63,39 @@ pub(crate) async fn grant(call: &Call<'_>) -> Reply {
 }
 
 async fn redeem(call: &Call<'_>, form: &Form) -> Result<Value, Error> {
-    let (issuer, code, client_id) = (issuer(call)?, form.get("code")?, form.get("client_id")?);
+    issuer(call)?;
+    let (code, client_id) = (form.get("code")?, form.get("client_id")?);
     // The code of an assistant has stored all that is needed of its client.
     let client = (!call.is_for_assistants()).then(|| Metadata::of(client_id));
     let (client, verifier) = (client.transpose()?, form.get("code_verifier")?);
     let challenge = BASE64_URL_SAFE_NO_PAD.encode(digest(&SHA256, verifier.as_bytes()));
     let grant: Grant = unpack(code).ok_or_else(invalid_grant)?;
-    let (user, code) = (
-        UserId(grant.user),
-        hash_of(call, code, client_id, form.get("redirect_uri")?, &challenge),
-    );
+    let redirect_uri = form.get("redirect_uri")?;
+    let code = hash_of(call, code, client_id, redirect_uri, &challenge);
+    let app = client.map(|client| client.app(Some(redirect_uri)).ok_or_else(invalid_grant));
+    exchange(call, (grant, code), client_id, app.transpose()?).await
+}
+
+/// Gives tokens for the code with this hash. `app` is `None` for an assistant.
+pub(super) async fn exchange(
+    call: &Call<'_>,
+    (grant, code): (Grant, TokenHash),
+    client_id: &str,
+    app: Option<App>,
+) -> Result<Value, Error> {
+    let (issuer, user) = (issuer(call)?, UserId(grant.user));
     // This read keeps made-up codes out of the log.
     check_unused(call, user, code).await?;
-    let session = token::hash(&token::new());
-    let (mut tokens, app, subject) = match &client {
-        Some(client) => {
+    let (session, name) = (
+        token::hash(&token::new()),
+        app.as_ref().and_then(|app| app.name.clone()),
+    );
+    let (mut tokens, subject) = match &app {
+        Some(_) => {
             let subject = call.read_as_root(|state| Ok(state.user_id(user)?)).await?;
-            let app = client.app(Some(form.get("redirect_uri")?)).ok_or_else(invalid_grant)?;
-            (Tokens::new(call.service, session), Some(app), Some(subject))
+            (Tokens::new(call.service, session), Some(subject))
         }
-        None => (Tokens::for_assistant(call.service, session), None, None),
+        None => (Tokens::for_assistant(call.service, session), None),
     };
     let command = RedeemCode {
         user,
@@ -102,7 +116,7 @@ async fn redeem(call: &Call<'_>, form: &Form) -> Result<Value, Error> {
     tokens.expires_in_ms = tokens
         .expires_in_ms
         .min(redeemed?.expires_at_ms.saturating_sub(1000 * now_s));
-    if let Some(name) = client.and_then(|client| client.client_name) {
+    if let Some(name) = name {
         // The client has signed in, even if its device gets no name.
         let _ = call
             .write_in(call.context_of(Caller::Session(session)), EditDevices::NameOwn(name))
@@ -179,6 +193,6 @@ fn describe(tokens: &Tokens) -> Value {
     })
 }
 
-fn invalid_grant() -> Error {
+pub(super) fn invalid_grant() -> Error {
     refusal("invalid_grant", "the code or the token is wrong, used or expired")
 }

@@ -1,8 +1,10 @@
 //! Names an app after the URL that gets its code or its login token. An app can choose its name and its id freely, but it
 //! gets nothing at a URL that it does not control.
 
+pub mod device_codes;
+
 use percent_encoding::percent_decode_str;
-use quorate_state_machine::accounts::sessions::apps::{App, LOCAL};
+use quorate_state_machine::accounts::sessions::apps::{App, BY_CODE, LOCAL};
 use quorate_state_machine::limits::NAME_BYTES_MAX;
 use reqwest::Url;
 
@@ -32,6 +34,15 @@ pub fn at(url: &Url, home: Option<&str>, name: Option<String>) -> App {
         Some(host) if !host.is_empty() => host.to_ascii_lowercase(),
         _ => url.scheme().rsplit('.').collect::<Vec<_>>().join("."),
     };
+    with_address(&address, name)
+}
+
+/// Returns the app that says it is at home at this host, and whose user enters a code.
+pub fn by_code(home: &str, name: Option<String>) -> App {
+    with_address(&format!("{}.{BY_CODE}", home.trim_matches('.')), name)
+}
+
+fn with_address(address: &str, name: Option<String>) -> App {
     // A parsed host or scheme is ASCII. The end is kept, because a block covers subdomains.
     let address = address.trim_matches('.');
     let address = address[address.len().saturating_sub(NAME_BYTES_MAX)..].to_owned();

@@ -27,7 +27,7 @@ export type Route =
   | { page: "password"; link: string }
   | { page: "invite" | "confirm-email" | "unsubscribe"; link: string }
   /** What a Matrix app opens. `link` is the query of its request. */
-  | { page: "authorize" | "account"; link: string }
+  | { page: "authorize" | "account" | "link-device"; link: string }
   | { page: "admin"; section: AdminSection }
   | { page: "access" }
   | { page: "mentions" }
@@ -50,6 +50,7 @@ export function hrefOf(route: Route): string {
     case "unsubscribe":
     case "authorize":
     case "account":
+    case "link-device":
       return `#${route.page}=${route.link}`;
     case "admin":
       return `#/admin/${route.section}`;
@@ -75,7 +76,16 @@ export function hrefOf(route: Route): string {
 }
 
 export function parseRoute(hash: string): Route {
-  for (const page of ["setup", "password", "invite", "confirm-email", "unsubscribe", "authorize", "account"] as const) {
+  for (const page of [
+    "setup",
+    "password",
+    "invite",
+    "confirm-email",
+    "unsubscribe",
+    "authorize",
+    "account",
+    "link-device",
+  ] as const) {
     if (hash.startsWith(`#${page}`)) {
       return { page, link: hash.slice(`#${page}=`.length) };
     }

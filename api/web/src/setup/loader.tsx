@@ -14,6 +14,7 @@ export const Setup = lazyView(async () => {
       unsubscribe: views.UnsubscribeView,
       authorize: views.ConsentView,
       account: views.AccountView,
+      "link-device": views.DeviceView,
     }[page];
     return <View key={link} link={link} notice={notice} />;
   };

@@ -18,6 +18,7 @@ export { JoinView } from "../invites/join.js";
 export { ConfirmView, ForgotView, UnsubscribeView } from "../mail/cards.js";
 export { AccountView } from "../oauth/account.js";
 export { ConsentView } from "../oauth/consent.js";
+export { DeviceView } from "../oauth/device.js";
 export { FactorBar } from "./first-factor.js";
 export { PasswordView } from "./password.js";
 

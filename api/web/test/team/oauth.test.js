@@ -124,3 +124,56 @@ test("new people make an account for an app, and manage its device on the accoun
   assert.deepEqual((await cluster.root.admin.apps()).blocked, []);
   assert.deepEqual(page.problems, []);
 });
+
+test("a person enters the code of a device, and allows or refuses it", LONG, async (t) => {
+  const proxy = await startPageProxy();
+  t.after(() => proxy.close());
+  const cluster = await startCluster({ nodes: 1, settings: ["--public-url", proxy.url] });
+  t.after(() => cluster.stop());
+  const browser = await startBrowser();
+  t.after(() => browser.close());
+  proxy.at(cluster.urls[0], []);
+  await cluster.root.post("/v1/matrix", { body: { server_name: "localhost" } });
+  await cluster.root.post("/v1/users", { body: { user: "ada", password } });
+  await eventually(async () => (await fetch(`${proxy.url}/_matrix/client/v1/auth_metadata`)).ok, "OAuth is offered");
+
+  const post = async (path, body) =>
+    (await fetch(`${proxy.url}/_matrix/oauth/${path}`, { method: "POST", body })).json();
+  const grant_type = "urn:ietf:params:oauth:grant-type:device_code";
+  const client = { client_name: "Tea", client_uri: "https://app.example", grant_types: [grant_type] };
+  const { client_id } = await post("register", JSON.stringify(client));
+  const scope = "urn:matrix:client:api:* urn:matrix:client:device:TV";
+  const begin = () => post("device", new URLSearchParams({ client_id, scope }));
+  const poll = ({ device_code }) => post("token", new URLSearchParams({ grant_type, client_id, device_code }));
+  const [first, second] = [await begin(), await begin()];
+  const page = await openPage(browser, first.verification_uri, { viewport: PHONE.viewport });
+  const click = (name) => page.getByRole("button", { name, exact: true }).click();
+  const ask = async (codes) => {
+    await click("Continue");
+    await page.getByText("Waiting for the device").waitFor();
+    assert.equal((await poll(codes)).error, "authorization_pending");
+    await page.getByText(`The device must show this code: ${codes.user_code}`).waitFor();
+    await page.getByText("If somebody sent you this code or link, stop").waitFor();
+  };
+
+  await page.getByLabel("User name").fill("ada");
+  await page.locator("[name=password]").fill(password);
+  await page.keyboard.press("Enter");
+  await page.getByLabel("Code of the device").fill(first.user_code.slice(1));
+  await click("Continue");
+  await page.getByText("This is not a valid code").waitFor();
+  await checkAppearance(page, "oauth-device-code");
+  await page.getByLabel("Code of the device").fill(first.user_code.toLowerCase());
+  await ask(first);
+  await checkAppearance(page, "oauth-device-consent");
+  await click("Allow");
+  await page.getByRole("heading", { name: "The device has access" }).waitFor();
+  assert.equal((await poll(first)).scope, scope);
+
+  await page.goto(second.verification_uri_complete);
+  await ask(second);
+  await click("Cancel");
+  await page.getByRole("heading", { name: "The device got no access" }).waitFor();
+  assert.equal((await poll(second)).error, "access_denied");
+  assert.deepEqual(page.problems, []);
+});

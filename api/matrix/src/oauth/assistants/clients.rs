@@ -65,7 +65,7 @@ pub(crate) async fn register(call: &Call<'_>) -> Reply {
         let why = "a redirect URI must have https, be on localhost, or have a scheme of the app, and have no fragment";
         return Err(refusal("invalid_redirect_uri", why));
     }
-    registered(&client, id)
+    registered(&client, id, false)
 }
 
 impl Client {

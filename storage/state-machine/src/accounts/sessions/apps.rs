@@ -12,6 +12,8 @@ use crate::{fields, names};
 pub const APPS: u32 = 7;
 /// Ends the address of a program that listens on the user's own machine.
 pub const LOCAL: &str = "localhost";
+/// Ends the address of an app whose user has entered a code. Nothing shows that it belongs to the host before it.
+pub const BY_CODE: &str = "by-code.localhost";
 /// The maximum number of blocks. Each request of an app reads all of them. A further one is refused.
 const BLOCKS_MAX: usize = 200;
 /// One step looks at this many sessions, and ends at most the second number. Ending one also deletes its device.
@@ -27,6 +29,11 @@ pub struct App {
 }
 
 impl App {
+    /// Returns the host that the app has named as its own, if it did not get its code there.
+    pub fn claimed_host(&self) -> Option<&str> {
+        claimed_host(&self.address)
+    }
+
     pub(crate) fn check(&self) -> Result<(), Rejection> {
         names::check("app", &self.address)?;
         fields::optional(&self.name, fields::display_name)
@@ -60,7 +67,7 @@ pub(crate) struct AppSweepRow(Revision);
 
 impl AppBlocksRow {
     fn covers(&self, address: &str, began: Revision) -> bool {
-        let claimed = address.strip_suffix(LOCAL).and_then(|rest| rest.strip_suffix('.'));
+        let claimed = claimed_host(address);
         self.0.iter().any(|block| {
             let is_below = |address: &str| {
                 let rest = address.strip_suffix(&block.address);
@@ -69,6 +76,11 @@ impl AppBlocksRow {
             block.lifted.is_none_or(|lifted| began < lifted) && (is_below(address) || claimed.is_some_and(is_below))
         })
     }
+}
+
+fn claimed_host(address: &str) -> Option<&str> {
+    let before = |end: &str| address.strip_suffix(end)?.strip_suffix('.');
+    before(BY_CODE).or_else(|| before(LOCAL))
 }
 
 impl SessionRow {

@@ -88,7 +88,9 @@ pub enum MatrixRefusal {
     ProfileOfOtherUser,
     #[doc(hidden)]
     ProfileTooLarge,
+    #[doc(hidden)]
     NoUserCode,
+    #[doc(hidden)]
     TooManyUserCodes,
     #[doc(hidden)]
     CallMemberOfOther,

@@ -9,9 +9,10 @@ use crate::chat::push::preferences;
 use crate::engine::prelude::*;
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::devices::cross_signing::{self, SigningKeys};
+use crate::matrix::devices::inbox::ALL_SENDERS;
 use crate::matrix::devices::key_backup::{BackupKey, BackupKeyRow, BackupScope, BackupVersion};
-use crate::matrix::devices::to_device::ALL_SENDERS;
-use crate::matrix::devices::{self, DeviceRow};
+use crate::matrix::devices::oauth::user_codes::{self, UserCodeRow};
+use crate::matrix::devices::{self, DeviceRow, to_device};
 use crate::matrix::pushers::Pusher;
 use crate::matrix::{app_services, users};
 use crate::policy::enforce;
@@ -85,6 +86,18 @@ impl Snapshot<'_> {
         }
     }
 
+    /// Like [`Self::find_user`], for a to-device message of this type.
+    ///
+    /// The policy may hide a user who is invited to the caller's room, or will be in it again. So room keys reach each
+    /// device whose id the caller knows.
+    #[doc(hidden)]
+    pub fn find_recipient(&self, id: &str, kind: &str, is_for_all_devices: bool) -> Result<Option<UserId>, Fatal> {
+        match to_device::may_carry_keys(kind) && !is_for_all_devices {
+            true => Ok(users::find_named(&self.read, id)?.map(|(user, _)| user)),
+            false => self.find_user(id),
+        }
+    }
+
     /// Returns whether the id is not merely that of an application service's user.
     pub fn is_person(&self, id: &str) -> Result<bool, Fatal> {
         let found = users::find_named(&self.read, id)?;
@@ -94,6 +107,24 @@ impl Snapshot<'_> {
     /// Returns whether a device still has this token, whose session may have expired.
     pub fn has_device_with(&self, token: TokenHash) -> Result<bool, Fatal> {
         Ok(self.read.row(at::DeviceToken { token })?.is_some())
+    }
+
+    /// Returns the key of the last session of one of the caller's devices, and whether that session lasts.
+    /// `now_ms` is the node's estimate of the replicated clock.
+    #[doc(hidden)]
+    pub fn session_of_device(&self, device: &str, now_ms: u64) -> Result<Option<(TokenHash, bool)>, Fatal> {
+        let (user, now_ms) = (self.who.id, now_ms.max(self.who.now_ms));
+        let Some(DeviceRow { token, .. }) = self.read.row(at::MatrixDevice { user, device })? else {
+            return Ok(None);
+        };
+        let found = split_fatal(self.read.authenticate_session(token, now_ms, false))?;
+        Ok(Some((token, found.is_ok())))
+    }
+
+    /// Returns a device's code that the caller has entered. Root finds those of all users.
+    #[doc(hidden)]
+    pub fn user_code(&self, hash: TokenHash, now_ms: u64) -> Result<Option<UserCodeRow>, Fatal> {
+        user_codes::find(&self.read, &self.who, hash, now_ms.max(self.who.now_ms))
     }
 
     /// Returns the key of the caller's session, which outlives its access tokens.
