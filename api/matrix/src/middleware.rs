@@ -29,6 +29,7 @@ use crate::app_services::AppService;
 use crate::call::{Call, Reply};
 use crate::error::{Error, UNKNOWN_TOKEN};
 use crate::filter::EVENTS_MAX;
+use crate::routes::app_services::devices;
 use crate::routes::media::reservations;
 use crate::{oauth, size};
 
@@ -203,6 +204,12 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
         upload: Mutex::new(upload),
         events_max: EVENTS_MAX,
     };
+    let mut is_device_of_service = false;
+    if call.app_service.is_some()
+        && let Some(session) = Box::pin(devices::session_named(&call)).await?
+    {
+        (call.caller, is_device_of_service) = (Ok(session), true);
+    }
     let timeout = service.limits.request_timeout;
     let parsing = service.long_work.acquire_for_body(call.body.len(), timeout).await?;
     let mut answered = offload::run(pin!((endpoint.handler)(&call)), &call.offload, parsing).await;
@@ -230,6 +237,10 @@ async fn admit(app: &App, endpoint: &Endpoint, id: String, mut parts: Parts, bod
         *body = rest;
     }
     let response = match (answered, &caller) {
+        // A bridge exits if its token is refused. Its next request finds out what has become of the device.
+        (Err(error), _) if is_device_of_service && error.code == UNKNOWN_TOKEN => {
+            return Err(Error::unavailable("the device has changed meanwhile: try again"));
+        }
         // A client whose device still exists must keep its keys, and only sign in again.
         (Err(error), Ok(Caller::Session(token))) if is_matrix && error.code == UNKNOWN_TOKEN => {
             let key = noted.and_then(|noted| noted.session).unwrap_or(*token);

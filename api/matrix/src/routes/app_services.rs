@@ -1,5 +1,6 @@
 //! What only an application service does: registering its users, signing in as them, and testing its connection.
 
+pub(crate) mod devices;
 pub(super) mod networks;
 
 use std::time::Instant;
@@ -73,9 +74,7 @@ pub(super) async fn sign_in(call: &Call<'_>, typed: &str, label: String) -> Resu
     let id = own_user_id(call, typed)?;
     let user = registered_name(call, &id).await?;
     if call.read_as_root(|state| Ok(state.is_person(&id)?)).await? {
-        return Err(Error::forbidden(
-            "an application service cannot sign in as a user with a role, a password or another way to sign in",
-        ));
+        return Err(refuse_person());
     }
     let session = |token| OpenSession {
         user: user.clone(),
@@ -83,13 +82,25 @@ pub(super) async fn sign_in(call: &Call<'_>, typed: &str, label: String) -> Resu
         device: Some(label.clone()),
         ttl_ms: call.service.settings().session_ttl_ms,
     };
+    let command = open_session(call).await?;
+    Ok((sessions::open(call, |token| command(session(token))).await?, user))
+}
+
+/// Returns a function that makes the command with which this service opens a session.
+async fn open_session(call: &Call<'_>) -> Result<impl Fn(OpenSession) -> Command + use<>, Error> {
     let version = call.query(call.anonymous(), Level::Local, GetVersion::default).await?;
     let service = caller(call)?.stored.registration.as_token;
-    let command = |token| match session(token) {
-        session if version >= ENDING_GRANTS => Command::from(OpenServiceSession { service, session }),
-        session => session.into(),
-    };
-    Ok((sessions::open(call, command).await?, user))
+    Ok(move |session| match version >= ENDING_GRANTS {
+        true => Command::from(OpenServiceSession { service, session }),
+        false => Command::from(session),
+    })
+}
+
+fn refuse_person() -> Error {
+    Error::forbidden(
+        "an application service cannot sign in as a user with a role, a password or another way to sign in, \
+         nor use their devices",
+    )
 }
 
 /// Calls the service back, so that it learns whether this node reaches it.

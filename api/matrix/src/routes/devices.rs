@@ -2,11 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use quorate_state_machine::Fatal;
+use axum::response::IntoResponse;
+use http::StatusCode;
 use quorate_state_machine::matrix::{Device, EditDevices, SendToDevices};
+use quorate_state_machine::{Fatal, fields};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
+use super::app_services::devices::{create, manages_user};
 use crate::call::{Call, Reply, reply, reply_empty};
 use crate::error::{Error, UNKNOWN_TOKEN};
 use crate::interactive_auth::{self, Authentication};
@@ -35,17 +38,28 @@ pub(super) async fn get(call: &Call<'_>) -> Reply {
     }
 }
 
-pub(super) async fn rename(call: &Call<'_>) -> Reply {
+/// Renames a device. An application service also creates it.
+pub(super) async fn put(call: &Call<'_>) -> Reply {
     #[derive(Deserialize)]
     struct Body {
         display_name: Option<String>,
     }
-    let device = call.segment("device").to_owned();
-    match call.json::<Body>()?.display_name {
-        Some(name) => drop(call.write(EditDevices::Rename { device, name }).await?),
-        None => drop(get(call).await?),
+    let (device, Body { display_name }) = (call.segment("device").to_owned(), call.json()?);
+    let known = call.read(false, |state| Ok(state.devices()?)).await?;
+    let is_new = known.iter().all(|it| it.id != device);
+    if is_new {
+        if !manages_user(call).await? {
+            return Err(Error::not_found("you have no such device"));
+        }
+        let name = display_name.as_deref().filter(|name| !name.is_empty());
+        name.map_or(Ok(()), fields::display_name)?;
+        create(call, &device).await?;
     }
-    reply_empty()
+    if let Some(name) = display_name {
+        call.write(EditDevices::Rename { device, name }).await?;
+    }
+    let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
+    Ok((status, reply_empty()?).into_response())
 }
 
 pub(super) async fn delete_one(call: &Call<'_>) -> Reply {
@@ -61,7 +75,9 @@ pub(super) async fn delete_many(call: &Call<'_>) -> Reply {
 }
 
 async fn delete(call: &Call<'_>, mut ids: Vec<String>) -> Reply {
-    if let Authentication::Challenge(response) = interactive_auth::check(call).await? {
+    if !manages_user(call).await?
+        && let Authentication::Challenge(response) = interactive_auth::check(call).await?
+    {
         return Ok(response);
     }
     let (known, own) = call
@@ -83,13 +99,14 @@ pub(super) async fn send(call: &Call<'_>) -> Reply {
         messages: BTreeMap<String, BTreeMap<String, Map<String, Value>>>,
     }
     let Body { messages } = call.json()?;
+    let (kind, transaction) = (call.segment("type"), call.segment("transaction"));
     let find = call.read(messages.len() > 1, |state| {
         Ok(messages
-            .keys()
-            .map(|id| state.find_user(id))
+            .iter()
+            .map(|(id, contents)| state.find_recipient(id, kind, contents.contains_key("*")))
             .collect::<Result<Vec<_>, Fatal>>()?)
     });
-    let (users, kind, transaction) = (find.await?, call.segment("type"), call.segment("transaction"));
+    let users = find.await?;
     let mut command = SendToDevices::new(kind.to_owned(), transaction.to_owned());
     for (user, contents) in users.into_iter().zip(messages.into_values()) {
         let contents = contents.into_iter().map(|(id, it)| (id, Value::Object(it).to_string()));

@@ -10,12 +10,13 @@ use quorate_state_machine::matrix::{AddSignatures, PutSigningKeys, SIGNED_KEYS_M
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
+use super::app_services::devices::manages_user;
 use crate::call::{Call, Reply, reply, reply_empty};
 use crate::error::Error;
 use crate::interactive_auth::Authentication;
 use crate::oauth::account;
 
-/// A user's first keys need no authentication. Replacing them does.
+/// A user's first keys need no authentication. Replacing them does, unless an application service manages the user.
 pub(super) async fn upload_keys(call: &Call<'_>) -> Reply {
     #[derive(Deserialize)]
     struct Body {
@@ -32,7 +33,9 @@ pub(super) async fn upload_keys(call: &Call<'_>) -> Reply {
         Err(error) if error.refusal == Some(Code::Conflict) => {}
         written => return written.and_then(|_| reply_empty()),
     }
-    if let Authentication::Challenge(response) = account::check_reset(call).await? {
+    if !manages_user(call).await?
+        && let Authentication::Challenge(response) = account::check_reset(call).await?
+    {
         return Ok(response);
     }
     command.is_authenticated = true;
