@@ -124,13 +124,13 @@ def test_a_sync_has_100_to_device_messages_and_the_next_does_not_wait(ada, bob):
     assert bob.inbox(second["next_batch"]) == []
 
 
-def test_a_sender_who_fills_4_mib_of_an_inbox_loses_only_their_own_new_messages(ada, bob, url):
+def test_a_sender_who_fills_4_mib_of_an_inbox_displaces_only_their_own_oldest_messages(ada, bob, url):
     eve, before, filler = Device.of_new_user("eve", url), dropped(url), "x" * 63 * KIB
     for number in range(66):
         eve.send_note(bob, {"n": number, "x": filler})
     ada.send_note(bob, {"n": "ada", "x": filler})
     answer = bob.sync()
-    assert [event["content"]["n"] for event in answer["to_device"]["events"]] == [*range(64), "ada"]
+    assert [event["content"]["n"] for event in answer["to_device"]["events"]] == [*range(2, 66), "ada"]
     assert dropped(url) == before + 2
     bob.sync(answer["next_batch"])
     until(lambda: bob.inbox() == [])
@@ -155,20 +155,20 @@ def test_8_versions_of_the_key_backup_with_8_kib_a_key_and_2000_keys_a_request(a
 
 
 @long
-def test_strangers_who_fill_16_mib_of_an_inbox_leave_room_for_the_small_messages_of_others(ada, bob, url):
+def test_strangers_who_fill_their_shares_of_an_inbox_take_nothing_from_that_of_another(ada, bob, url):
     before, content = dropped(url), {"x": "x" * 63 * KIB}
+    ada.send_note(bob, content | {"n": "first"})
     for _ in range(5):
         sender = Device.of_new_user("eve", url)
         for _ in range(64):
             sender.send_note(bob, content)
-    ada.send_note(bob, {"n": "ada"})
+    ada.send_note(bob, content | {"n": "last"})
     received, answer = [], bob.sync()
     while events := answer["to_device"]["events"]:
         received += [event["content"] for event in events]
         answer = bob.sync(answer["next_batch"])
-    assert received.pop() == {"n": "ada"}
-    assert 15 * MIB < len(received) * 63 * KIB < 17 * MIB
-    assert len(received) + dropped(url) - before == 5 * 64
+    assert [it.get("n") for it in received] == ["first", *[None] * 5 * 64, "last"]
+    assert dropped(url) == before
 
 
 def test_a_page_of_search_results_ends_after_16_mib(ada):

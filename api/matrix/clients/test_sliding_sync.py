@@ -287,6 +287,7 @@ def test_a_request_beyond_a_limit_is_refused(ada, request_of, limit):
     assert (refusal.status_code, refusal.json()["errcode"]) == (400, "M_INVALID_PARAM")
 
 
+@long
 def test_of_more_than_200_subscriptions_the_most_recent_rooms_count(ada):
     rooms = [ada.v1.create_room().id]
     with ThreadPoolExecutor(8) as pool:
@@ -296,15 +297,15 @@ def test_of_more_than_200_subscriptions_the_most_recent_rooms_count(ada):
     assert connection.sync()["rooms"] == {}
 
 
-def test_ignoring_a_user_ends_their_invitation_and_they_can_invite_again_later(ada, bob):
+def test_ignoring_a_user_hides_their_invitation_until_it_ends(ada, bob):
     room, path = ada.matrix.create_room(), f"{CLIENT}/user/{bob.id}/account_data/m.ignored_user_list"
     ok(ada.matrix.invite(room, bob))
     connection = Connection(bob, lists={"all": window(1)})
     for ignored, rooms in [({ada.id: {}}, set()), ({}, {room.id})]:
         ok(bob.request("PUT", path, {"ignored_users": ignored}))
-        assert connection.sync()["rooms"] == {}
-        assert ada.matrix.invite(room, bob).is_success == bool(rooms)
         assert connection.sync()["rooms"].keys() == rooms
+        ok(ada.matrix.invite(room, bob))
+        assert connection.sync()["rooms"] == {}
 
 
 def test_a_users_own_join_is_held_back_so_that_its_answer_arrives_first(ada, bob):

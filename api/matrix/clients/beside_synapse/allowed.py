@@ -27,12 +27,6 @@ def allowed(entry: Entry) -> Entry:
 
 
 @allowed
-def ignoring_blocks(it: Difference) -> bool:
-    """To ignore is to block (ADR 40). That ends the other user's invitations, and refuses new ones."""
-    return it.story.name == "ignored_user" and it.step.kind in ("invite", "invitation")
-
-
-@allowed
 def ignored_messages_stop_counting(it: Difference) -> bool:
     """Only what a client shows can be read. So counts go by the present list of ignored users."""
     if not it.matches("sync/rooms/*/counts/*"):
@@ -60,12 +54,6 @@ def muted_member_gives_no_reason(it: Difference) -> bool:
 def replaced_room_is_read_only(it: Difference) -> bool:
     """An upgrade closes the old room in both APIs. That holds also for types that have a low level of their own."""
     return it.story.name == "muted_member" and it.fails("send", None, FORBIDDEN)
-
-
-@allowed
-def repeated_invitation(it: Difference) -> bool:
-    """It costs no quota, so it writes no event, and does not notify again."""
-    return it.story.name == "repeated_invitation" and it.matches("invitation/reason")
 
 
 @allowed

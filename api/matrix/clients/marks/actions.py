@@ -297,6 +297,7 @@ class Actions:
             body = {"ignored_users": {matrix_id("bob"): {}} if is_blocked else {}}
             self.must("cyd", "PUT", f"{CLIENT}/user/{matrix_id('cyd')}/account_data/m.ignored_user_list", body)
         self.model.blocks = {("cyd", "bob")} if is_blocked else set()
+        self.model.is_ignoring = api == "matrix"
 
     def block(self, api):
         for room in self.directs:
@@ -309,7 +310,12 @@ class Actions:
             self.moderate(room, "cyd")
         # The room may be created, but its name must not reach cyd.
         mark = self.model.write("name in an invitation", "bob", optional=True)
-        self.writes.request([mark], "POST", f"{CLIENT}/createRoom", {"name": mark.word, "invite": [matrix_id("cyd")]})
+        body = {"name": mark.word, "invite": [matrix_id("cyd")]}
+        created = self.writes.request([mark], "POST", f"{CLIENT}/createRoom", body)
+        self.writes.findings.read("cyd", "GET /v1/me/invitations", self.must("cyd", "GET", "/v1/me/invitations").body)
+        if created.ok:
+            # The invitation would show when the ignoring ends.
+            self.must("bob", "POST", f"{CLIENT}/rooms/{created.json['room_id']}/kick", {"user_id": matrix_id("cyd")})
         self.set_block(api, False)
         # The next block would withdraw the invitation.
         self.writes.findings.read("cyd", "GET /v1/me/invitations", self.must("cyd", "GET", "/v1/me/invitations").body)

@@ -95,6 +95,8 @@ class Model:
         self.users, self.rooms, self.marks = list(USERS), [], []
         # A block is a pair of the blocking user and the blocked one.
         self.blocks, self.suspended = set(), set()
+        # Whether the blocks come from ignoring, which refuses nothing and drops only to-device messages.
+        self.is_ignoring = False
 
     def write(self, kind, author, room=None, **fields):
         word = "mk" + "".join(self.random.choices(LETTERS, k=12))
@@ -109,7 +111,9 @@ class Model:
         if author in self.suspended:
             return "its author was suspended"
         if not mark.file and mark.kind != "report" and any((user, author) in self.blocks for user in addressed):
-            return "its author was blocked"
+            if not (self.is_ignoring and room):
+                return "its author was blocked"
+            mark.optional = True
         if not room:
             return None
         if author in room.banned:

@@ -119,4 +119,6 @@ def test_the_members_of_a_room_see_a_user_away_while_all_clients_are_idle(ada, b
     ada.sync()
     until(lambda: presence_for(bob) == "online")
     ok(ada.request("PUT", f"{CLIENT}/user/{ada.id}/account_data/m.ignored_user_list", {"ignored_users": {bob.id: {}}}))
+    assert presence_for(bob) == "online"
+    ok(ada.request("PUT", f"/v1/me/blocked/{bob.name}"))
     assert presence_for(bob) == "offline"

@@ -4,10 +4,11 @@ use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
 use quorate_service::dispatch::Committed;
+use quorate_state_machine::accounts::blocks::ListBlocks;
 use quorate_state_machine::chat::direct::group_chats::OpenGroupChat;
 use quorate_state_machine::chat::direct::notes::OpenNotes;
 use quorate_state_machine::engine::apply::DirectRoom;
-use quorate_state_machine::{BlockUser, Code, ListBlocked, MuteRoom, OpenDirect};
+use quorate_state_machine::{BlockUser, Code, MuteRoom, OpenDirect};
 
 use crate::http::operation::Operation;
 use crate::http::problem::Problem;
@@ -124,10 +125,11 @@ async fn set_blocked(call: Call, blocked: bool) -> Result<Response, Problem> {
 
 pub(super) async fn blocked(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
-    let read = call.read(intent, ListBlocked).await?;
-    let shown = |(user, at_ms)| wire::Blocked {
+    let read = call.read(intent, ListBlocks).await?;
+    let shown = |(user, at_ms, ignored)| wire::Blocked {
         user,
         at: format_ms(at_ms),
+        ignored,
     };
     let list = wire::BlockedList {
         blocked: read.answer.into_iter().map(shown).collect(),

@@ -1,6 +1,7 @@
 //! Refuses banned users. [`crate::moderation::bans`] has the commands.
 
 use crate::access::levels::Power;
+use crate::accounts::blocks;
 use crate::accounts::former_accounts::{self, Spared};
 use crate::engine::prelude::*;
 use crate::engine::version::SANCTIONS;
@@ -36,8 +37,9 @@ pub(crate) fn check<V: View + ?Sized>(
     }
     let mut bans = bans_of(read, room.room, who.id)?.into_iter();
     match bans.find(|(_, ban)| ban.expires_ms.is_none_or(|at| at > who.now_ms)) {
-        Some((_, BanRow { reason, .. })) => {
-            let room = name.to_owned();
+        Some((_, BanRow { reason, by_id, .. })) => {
+            let is_unwanted = by_id.0.map(|by| blocks::hides_rooms_of(read, by, who.id)).transpose()?;
+            let (room, reason) = (name.to_owned(), reason.filter(|_| is_unwanted != Some(true)));
             Err(Refusal::Banned { room, reason }.into())
         }
         None => Ok(()),

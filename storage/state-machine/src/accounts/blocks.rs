@@ -1,12 +1,15 @@
 //! Blocking. A blocked user cannot send direct messages to the user who blocked them, nor invite or mention that user.
 //! They can change nothing in their direct rooms, and do not see that user's presence.
+//!
+//! Ignoring in Matrix sets a *secret* block. It refuses nothing, because a refusal would reveal it. What the blocked user
+//! sends is stored as usual, but neither invites, rings nor notifies.
 
 use crate::accounts::former_accounts::{self, Spared};
 use crate::accounts::retained;
 use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::version::{MODERATION, MODERATION_TOOLS, WRITE_GATE};
-use crate::entity::RoomKind;
+use crate::entity::{RoomKind, UserRole};
 use crate::limits::DIRECT_MEMBERS_MAX;
 use crate::names;
 use crate::policy::enforce;
@@ -22,6 +25,8 @@ pub struct BlockedRow {
     /// True if it came from Matrix's list of ignored users.
     is_ignoring: Since<6, bool>,
     spared: Since<7, Spared>,
+    /// True if it came from that list at cluster version 7 or later. Earlier blocks go on refusing.
+    is_secret: Since<7, bool>,
 }
 
 /// Marks a user who has ever been blocked. Block checks are skipped for users without this row.
@@ -95,10 +100,15 @@ pub(crate) fn change<V: View>(
     for mut change @ BlockChange { other, blocked, .. } in wanted {
         let now = blocks_of(&context.read(), other, user)?;
         if now.is_empty() != blocked {
+            let was_secret = now.iter().any(|(_, row)| row.is_secret.0);
             for (key, mut row) in now.into_iter().filter(|(_, row)| row.is_ignoring.0 && !is_ignoring) {
-                row.is_ignoring.0 = false;
+                (row.is_ignoring.0, row.is_secret.0) = (false, false);
                 context.put(key, &row);
                 context.touch(Touched::Data { user });
+            }
+            // The invitations that were only hidden end now.
+            if was_secret && !is_ignoring {
+                made.push(change);
             }
             continue;
         }
@@ -118,6 +128,7 @@ pub(crate) fn change<V: View>(
                     is_unlisted,
                     is_ignoring: Since(is_ignoring),
                     spared: Since::default(),
+                    is_secret: context.since(is_ignoring),
                 },
             );
             context.put(at::Shunned { user: other }, &EverBlockedRow {});
@@ -212,7 +223,7 @@ pub(crate) fn check_all<V: View + ?Sized>(
     }
     for name in names {
         if let Some(named) = read.active_user(name)?
-            && is_blocked(read, who.id, named.id)?
+            && is_blocked_openly(read, who.id, named.id)?
             && enforce::may_find(read, who, named.id)?
         {
             check(read, who, &named)?;
@@ -221,9 +232,40 @@ pub(crate) fn check_all<V: View + ?Sized>(
     Ok(())
 }
 
-/// Returns whether the user `by` has blocked `sender`.
+/// Returns whether the user `by` has blocked `sender`, openly or secretly. The sender must not learn the answer.
 pub(crate) fn is_blocked<V: View + ?Sized>(read: &Reader<'_, V>, sender: UserId, by: UserId) -> Result<bool, Fatal> {
     Ok(!blocks_of(read, sender, by)?.is_empty())
+}
+
+/// Returns whether the user `by` has a block of `sender` that the sender may learn of.
+pub(crate) fn is_blocked_openly<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    sender: UserId,
+    by: UserId,
+) -> Result<bool, Fatal> {
+    Ok(blocks_of(read, sender, by)?.iter().any(|(_, row)| !row.is_secret.0))
+}
+
+/// Returns whether the user `by` has blocked `sender`, but not openly.
+pub(crate) fn is_blocked_secretly<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    sender: UserId,
+    by: UserId,
+) -> Result<bool, Fatal> {
+    let blocks = blocks_of(read, sender, by)?;
+    Ok(!blocks.is_empty() && blocks.iter().all(|(_, row)| row.is_secret.0))
+}
+
+/// Returns whether a secret block keeps `sender` from bringing the user `by` into rooms. Admins are exempt.
+pub(crate) fn hides_rooms_of<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    sender: UserId,
+    by: UserId,
+) -> Result<bool, Fatal> {
+    Ok(is_blocked_secretly(read, sender, by)?
+        && read
+            .row(at::User { user: sender })?
+            .is_none_or(|account| account.role.0 != UserRole::Admin))
 }
 
 /// Returns whether the user has blocked anybody.
@@ -262,13 +304,13 @@ fn blocks_of<V: View + ?Sized>(
     Ok(blocks)
 }
 
-/// Refuses the caller if the user `by` has blocked them. Admins are exempt.
+/// Refuses the caller if the user `by` has openly blocked them. Admins are exempt.
 pub(crate) fn check<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
     by: &ResolvedUser,
 ) -> Result<(), Stop> {
-    match !who.is_admin() && is_blocked(read, who.id, by.id)? {
+    match !who.is_admin() && is_blocked_openly(read, who.id, by.id)? {
         true => Err(Refusal::Blocked { user: by.name.clone() }.into()),
         false => Ok(()),
     }
@@ -286,7 +328,7 @@ pub(crate) fn check_direct<V: View + ?Sized>(
     }
 }
 
-/// Returns the name of the member of a direct room who has blocked the caller. Admins are exempt.
+/// Returns the name of the member of a direct room who has openly blocked the caller. Admins are exempt.
 ///
 /// In a group chat, all others must have blocked the caller. Otherwise one member could silence the rest.
 pub(crate) fn blocker_in<V: View + ?Sized>(
@@ -300,7 +342,7 @@ pub(crate) fn blocker_in<V: View + ?Sized>(
     let members = read.named_members(room.room, None, DIRECT_MEMBERS_MAX)?;
     let (is_group_chat, mut first) = (room.kind == RoomKind::Direct && members.len() > 2, None);
     for (name, member) in members.into_iter().take(if is_group_chat { usize::MAX } else { 2 }) {
-        if is_blocked(read, who.id, member.user)? {
+        if is_blocked_openly(read, who.id, member.user)? {
             first.get_or_insert(name);
         } else if is_group_chat && member.user != who.id {
             return Ok(None);
@@ -328,6 +370,32 @@ impl TypedQuery for ListBlocked {
         Ok(())
     }
 
+    fn answer(&mut self, context: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        let blocks = ListBlocks.answer(context)?.into_iter();
+        Ok(blocks.map(|(name, at_ms, _)| (name, at_ms)).collect())
+    }
+}
+
+/// Like [`ListBlocked`], and also says of each block whether it is secret.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ListBlocks;
+
+impl TypedQuery for ListBlocks {
+    type Answer = Vec<(String, u64, bool)>;
+
+    fn is_for_apps() -> bool {
+        true
+    }
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
         let rows = read.pairs(&KeyGroup::of::<at::Blocked>(who.id), BLOCKED_MAX)?;
         let blocked = rows.iter().map(|(key, value)| {
@@ -335,7 +403,7 @@ impl TypedQuery for ListBlocked {
             let is_listed = !row.is_unlisted.0 || enforce::may_find(read, who, other)?;
             Ok(former_accounts::listed_name(read, other, row.spared.0)?
                 .filter(|_| is_listed)
-                .map(|name| (name, row.at_ms)))
+                .map(|name| (name, row.at_ms, row.is_secret.0)))
         });
         Ok(blocked.filter_map(Result::transpose).collect::<Result<_, Fatal>>()?)
     }

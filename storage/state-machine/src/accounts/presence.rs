@@ -98,5 +98,5 @@ fn is_not_blocked<V: View + ?Sized>(
     watcher: &AuthenticatedCaller,
     user: UserId,
 ) -> Result<bool, Fatal> {
-    Ok(watcher.is_admin() || !blocks::is_blocked(read, watcher.id, user)?)
+    Ok(watcher.is_admin() || !blocks::is_blocked_openly(read, watcher.id, user)?)
 }

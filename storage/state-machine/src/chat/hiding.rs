@@ -50,7 +50,7 @@ pub(super) fn set_hidden<V: View>(
 }
 
 /// Shows a room to all of its members again, before a new message. It ends the revision, because a feed has only the
-/// events that follow a join. A group chat stays hidden for those who have blocked the sender.
+/// events that follow a join. It stays hidden for those who have blocked the sender.
 pub(super) fn show_to_all<V: View>(
     context: &mut Context<'_, V>,
     room_name: &str,
@@ -59,7 +59,12 @@ pub(super) fn show_to_all<V: View>(
     let members = context.read().named_members(found.room, None, DIRECT_MEMBERS_MAX)?;
     let (is_group_chat, mut has_hidden) = (members.len() > 2, Since(false));
     for (name, member) in members.into_iter().filter(|(_, member)| member.is_hidden.0) {
-        match is_group_chat && blocks::is_blocked(&context.read(), context.caller.id, member.user)? {
+        let (read, sender) = (context.read(), context.caller.id);
+        let stays_hidden = match is_group_chat {
+            true => blocks::is_blocked(&read, sender, member.user)?,
+            false => blocks::hides_rooms_of(&read, sender, member.user)?,
+        };
+        match stays_hidden {
             true => has_hidden.0 = true,
             false => set_hidden(context, room_name, &name, false)?,
         }

@@ -2,6 +2,7 @@
 //!
 //! The invitations of a [retained](crate::undo) user keep their rows, but nobody sees them.
 //! An invitation that has [ended](InvitationRow::has_ended) with its inviter keeps its rows too.
+//! So does one that is [hidden](is_hidden) from its user, who ignores the inviter. Everybody else sees it as usual.
 
 use crate::access::bans;
 use crate::access::roles::RoomAccess;
@@ -89,6 +90,28 @@ pub(crate) fn admits<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, user:
     }
 }
 
+/// Returns whether the user has an invitation that they are not told of, because they ignore the inviter.
+pub(crate) fn is_hidden<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, user: UserId) -> Result<bool, Fatal> {
+    if !blocks::has_any(read, user)? {
+        return Ok(false);
+    }
+    let row = read.row(at::Invitation { room, user })?;
+    let inviter = row.map(|row| row.inviter(read)).transpose()?.flatten();
+    inviter.map_or(Ok(false), |inviter| blocks::hides_rooms_of(read, inviter, user))
+}
+
+/// Deletes a hidden invitation, if one by the caller would be shown. Otherwise it would keep all others from the user.
+pub(crate) fn delete_if_hidden<V: View>(
+    context: &mut Context<'_, V>,
+    room: (RoomId, &str),
+    user: UserId,
+) -> Result<bool, Fatal> {
+    let read = context.read();
+    Ok(is_hidden(&read, room.0, user)?
+        && !blocks::hides_rooms_of(&read, context.caller.id, user)?
+        && delete(context, room, user)?)
+}
+
 /// Indexes an invitation by user. The details are in the room's `InvitationRow`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct UserInvitationRow {}
@@ -152,7 +175,8 @@ impl Rules for Invite {
         if found.kind == RoomKind::Direct {
             return Err(Refusal::FixedMembers { room: room_name }.into());
         }
-        if now.is_some() || read.member(room, named.id, &named.name)?.is_some() {
+        let is_member = read.member(room, named.id, &named.name)?.is_some();
+        if is_member || (now.is_some() && !delete_if_hidden(context, (room, &room_name), named.id)?) {
             return Ok(Applied::new(Changed));
         }
         bans::check_target(context, &room_name, &found, &named)?;
@@ -232,8 +256,12 @@ pub(super) fn store<V: View>(
         role: Since(None),
     };
     context.put(at::Invitation { room, user }, &row);
-    notify(context, user, room_name, true)?;
-    alerts::raise(context, user, room, Cause::Invitation { by: context.caller.id })?;
+    let by = context.caller.id;
+    let is_hidden = blocks::hides_rooms_of(&context.read(), by, user)?;
+    notify(context, user, room_name, true, is_hidden)?;
+    if !is_hidden {
+        alerts::raise(context, user, room, Cause::Invitation { by })?;
+    }
     context.announce(Change::MemberChanged(room, user))?;
     quota::charge(context, Quota::Invitations, 1)
 }
@@ -283,11 +311,12 @@ pub(crate) fn delete<V: View>(
     if context.read().row(key)?.is_none() {
         return Ok(false);
     }
+    let was_hidden = is_hidden(&context.read(), room, user)?;
     context.delete(key);
     // The user was told when the room was deleted.
     if context.retained_room.is_none() {
         unlist_for_user(context, user, room)?;
-        notify(context, user, room_name.to_owned(), false)?;
+        notify(context, user, room_name.to_owned(), false, was_hidden)?;
     } else {
         context.touch(Touched::Invitation { user });
     }
@@ -317,7 +346,8 @@ pub(crate) fn end_for_room<V: View>(context: &mut Context<'_, V>, room: RoomId, 
         unlist_for_user(context, user, room)?;
         // The invitation of a retained user has ended already.
         if !is_retained(&context.read(), user)? {
-            notify(context, user, room_name.to_owned(), false)?;
+            let is_hidden = is_hidden(&context.read(), room, user)?;
+            notify(context, user, room_name.to_owned(), false, is_hidden)?;
             context.announce(Change::MemberChanged(room, user))?;
         }
     }
@@ -338,7 +368,7 @@ pub(crate) fn restore_for_room<V: View>(
             .require(at::Invitation { room, user })?
             .inviter(&context.read())?;
         let is_blocked = match inviter {
-            Some(inviter) if context.version >= SANCTIONS => blocks::is_blocked(&context.read(), inviter, user)?,
+            Some(inviter) if context.version >= SANCTIONS => blocks::is_blocked_openly(&context.read(), inviter, user)?,
             _ => false,
         };
         let is_kept = (exists || is_retained(&context.read(), user)?)
@@ -348,7 +378,8 @@ pub(crate) fn restore_for_room<V: View>(
             context.delete(at::Invitation { room, user });
         }
         if is_kept && exists {
-            notify(context, user, room_name.to_owned(), true)?;
+            let is_hidden = is_hidden(&context.read(), room, user)?;
+            notify(context, user, room_name.to_owned(), true, is_hidden)?;
             context.announce(Change::InvitationReturned(room, user))?;
         } else {
             context.announce(Change::NotReturned(room, user))?;
@@ -411,23 +442,30 @@ fn too_many() -> Stop {
     Refusal::TooManyInvitations { invitations_max }.into()
 }
 
-/// Deletes the invitations that `user` got from those whom they have just blocked.
-pub(crate) fn delete_from_blocked<V: View>(
+/// Deletes the invitations that `user` got from those whom they have just blocked openly. Tells the user of those that
+/// are now hidden or shown.
+pub(crate) fn follow_blocks<V: View>(
     context: &mut Context<'_, V>,
     user: UserId,
     changes: &[BlockChange],
 ) -> Result<(), Fatal> {
-    if !changes.iter().any(|it| it.blocked) {
+    if context.version < SANCTIONS && !changes.iter().any(|it| it.blocked) {
         return Ok(());
     }
     for room in rooms_of(context, user)? {
-        let sender = context
-            .read()
-            .require(at::Invitation { room, user })?
-            .inviter(&context.read())?;
-        if sender.is_some_and(|sender| changes.iter().any(|it| it.blocked && it.other == sender)) {
-            let name = context.read().room(room)?.name;
+        let read = context.read();
+        let sender = read.require(at::Invitation { room, user })?.inviter(&read)?;
+        // One list may end and begin a block of the same user, under two ids.
+        let of_sender = changes.iter().filter(|it| Some(it.other) == sender);
+        let Some(change) = of_sender.max_by_key(|it| it.blocked) else {
+            continue;
+        };
+        let name = read.room(room)?.name;
+        if change.blocked && !blocks::is_blocked_secretly(&read, change.other, user)? {
             delete(context, (room, &name), user)?;
+        } else if context.version >= SANCTIONS && admits(&read, room, user)? {
+            let is_shown = !is_hidden(&read, room, user)?;
+            notify(context, user, name, is_shown, false)?;
         }
     }
     Ok(())
@@ -461,8 +499,14 @@ pub(crate) fn purge_for_user<V: View>(context: &mut Context<'_, V>, user: UserId
     Ok(())
 }
 
-fn notify<V: View>(context: &mut Context<'_, V>, user: UserId, room: String, invited: bool) -> Result<(), Fatal> {
-    if !is_retained(&context.read(), user)? {
+fn notify<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    room: String,
+    invited: bool,
+    is_hidden: bool,
+) -> Result<(), Fatal> {
+    if !is_hidden && !is_retained(&context.read(), user)? {
         private_events::record(context, user, PrivateEvent::Invitation { room, invited })?;
     }
     context.touch(Touched::Invitation { user });
@@ -561,10 +605,11 @@ impl TypedQuery for ListInvitations {
 
 fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<Invitation>, Fatal> {
     let rows = read.pairs(&KeyGroup::of::<at::UserInvitation>(user), INVITATIONS_MAX)?;
+    let has_blocks = !rows.is_empty() && blocks::has_any(read, user)?;
     let invitations = rows.iter().map(|(key, _)| {
         let at::UserInvitation { room, .. } = RowKey::decode(key)?;
         let invitation: InvitationRow = read.require(at::Invitation { room, user })?;
-        if invitation.has_ended(read)? {
+        if invitation.has_ended(read)? || (has_blocks && is_hidden(read, room, user)?) {
             return Ok(None);
         }
         let InvitationRow { by, at_ms, role, .. } = invitation;

@@ -318,8 +318,9 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
     Restriction::GuestRole.unless(!named.is_guest || wanted == Role::Member)?;
     // Matrix has no way to make somebody a member without their consent.
     let needs_consent = found.is_matrix.0 && !context.caller.is_admin() && context.version >= WRITE_GATE;
-    if added.is_some() && (needs_consent || !context.caller.rights.add_members) {
-        if !has_invitation {
+    let is_ignored = added.is_some() && blocks::hides_rooms_of(&read, context.caller.id, id)?;
+    if added.is_some() && (needs_consent || is_ignored || !context.caller.rights.add_members) {
+        if !has_invitation || invitations::delete_if_hidden(context, (room, room_name), id)? {
             invitations::create(context, (room, room_name.to_owned()), id)?;
         } else if !is_invited {
             invitations::store(context, (room, room_name.to_owned()), id)?;

@@ -219,7 +219,7 @@ pub(crate) fn resolve<V: View>(
         };
         if let Some(named) = &named
             && !is_import
-            && blocks::is_blocked(&read, context.caller.id, named.id)?
+            && blocks::is_blocked_openly(&read, context.caller.id, named.id)?
         {
             // This user has blocked the sender. Drop the mention without an error, which would reveal the block.
             continue;
@@ -227,6 +227,12 @@ pub(crate) fn resolve<V: View>(
         match named.filter(|_| member.is_some()) {
             // Two names may belong to the same user.
             Some(named) if called.contains(&named) => {}
+            // The message shows the mention, but the user is not told of it.
+            Some(named) if !is_import && blocks::is_blocked_secretly(&read, context.caller.id, named.id)? => {
+                if !names.contains(&named.name) {
+                    names.push(named.name);
+                }
+            }
             Some(named) => {
                 names.push(if is_import { user } else { named.name.clone() });
                 called.push(named);

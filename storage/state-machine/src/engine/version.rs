@@ -258,6 +258,9 @@ pub const MEMBERS_MAY: u32 = 7;
 /// The version from which a room has the same topic in both APIs.
 pub(crate) const ONE_TOPIC: u32 = 7;
 
+/// The version from which room keys pass a block, and a sender's to-device messages displace only that sender's.
+pub(crate) const KEPT_KEYS: u32 = 7;
+
 /// The version from which an app may use the attributes `matrix_html` and `link_preview` for itself.
 pub(crate) const APPS_ATTRIBUTES: u32 = 7;
 

@@ -152,7 +152,7 @@ impl<V: View> Context<'_, V> {
         }
         match change {
             Change::BotEnded(user) => bots::delete_group(self, user)?,
-            Change::Blocks(user, changes) => invitations::delete_from_blocked(self, user, changes)?,
+            Change::Blocks(user, changes) => invitations::follow_blocks(self, user, changes)?,
             Change::SuspensionChanged(user, is_suspended) => hooks::set_suspended(self, user, is_suspended)?,
             Change::SessionEnded(key, ..) => push::remove_of_session(self, key.user, key.began)?,
             Change::DeletedMemberBanned(room, user) => undo::members::cancel_return(self, room, user)?,

@@ -5,6 +5,7 @@
 
 pub(crate) mod app_list;
 pub(crate) mod cross_signing;
+pub(crate) mod inbox;
 pub(crate) mod key_backup;
 pub(crate) mod key_changes;
 pub(crate) mod keys;
@@ -226,6 +227,7 @@ pub(super) fn delete<V: View>(context: &mut Context<'_, V>, user: UserId, id: &s
     for group in [
         KeyGroup::of::<at::ToDevice>((user, number)),
         KeyGroup::of::<at::InboxSize>((user, number)),
+        KeyGroup::of::<at::InboxEntry>((user, number)),
     ] {
         context.delete_rows(group.range(context.space))?;
     }
@@ -342,7 +344,7 @@ impl Rules for NoteSync {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Applied<Changed>, Stop> {
         super::begin(context)?;
         let (user, (id, mut row)) = (context.caller.id, of_caller(context)?);
-        to_device::delete_received(context, user, row.number, self.received)?;
+        inbox::delete_received(context, user, row.number, self.received)?;
         pushers::resume(context, &id)?;
         if context.now_ms() >= row.note_due_ms() {
             (row.seen_at_ms, row.noted_ms) = (context.wall_ms, context.now_ms());

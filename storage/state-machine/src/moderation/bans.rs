@@ -123,12 +123,10 @@ pub(crate) fn set<V: View>(
     };
     lift(context, room, user, &now)?;
     if let Some(NewBan { until_ms, reason }) = ban {
-        // The banned user reads the reason.
-        let reason = if blocks::is_unwanted(context, user)? {
-            None
-        } else {
-            reason
-        };
+        // The banned user reads the reason. A secret block hides it only then, because the caller sees the ban.
+        let is_dropped =
+            blocks::is_unwanted(context, user)? && blocks::is_blocked_openly(&context.read(), context.caller.id, user)?;
+        let reason = reason.filter(|_| !is_dropped);
         let left_ms = until_ms.map(|until| until.saturating_sub(context.wall_ms));
         let row = BanRow {
             by: context.caller.name.clone(),

@@ -1,5 +1,6 @@
 //! Tests the limits that take a lot of data to reach.
 
+mod inboxes;
 mod lists;
 mod pruning;
 mod totals;

@@ -14,6 +14,9 @@ pub struct Blocked {
     pub user: String,
     #[schemars(with = "schema::Time")]
     pub at: String,
+    /// The user is only ignored in Matrix, and is refused nothing. Blocking them changes that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ignored: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

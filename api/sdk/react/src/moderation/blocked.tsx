@@ -7,9 +7,15 @@ import { LoadStatus, type Loaded, useLoaded } from "../ui/loaded.js";
 import { MenuItem } from "../ui/menu.js";
 import { useShowMore } from "../ui/show-more.js";
 
-function useBlocked(): Loaded<readonly string[]> & { set: (user: string, isBlocked: boolean) => void } {
+interface Block {
+  user: string;
+  /** Whether the user is only ignored in a Matrix client, and so can still write. */
+  ignored?: boolean;
+}
+
+function useBlocked(): Loaded<readonly Block[]> & { set: (user: string, isBlocked: boolean) => void } {
   const { chat, t, fullNameOf, showNotice, runAction } = useUi();
-  const loaded = useLoaded(async () => (await chat.quorate.get("/v1/me/blocked")).blocked.map(({ user }) => user));
+  const loaded = useLoaded(async () => (await chat.quorate.get("/v1/me/blocked")).blocked);
   useEffect(() => chat.on("blocked", loaded.reload), [chat]);
   const set = (user: string, isBlocked: boolean) => {
     const [route, request] = ["/v1/me/blocked/{user}", { path: { user } }] as const;
@@ -25,7 +31,7 @@ function useBlocked(): Loaded<readonly string[]> & { set: (user: string, isBlock
 export function BlockItem({ user }: { user: string }): ReactNode {
   const { t, fullNameOf } = useUi();
   const { value, set } = useBlocked();
-  const isBlocked = value?.includes(user) ?? false;
+  const isBlocked = value?.some((it) => it.user === user && !it.ignored) ?? false;
   return (
     <MenuItem
       onSelect={() => {
@@ -50,10 +56,24 @@ function BlockedPeople(): ReactNode {
   return (
     <>
       <ul className="qr-people">
-        {shown.map((user) => (
+        {shown.map(({ user, ignored }) => (
           <li key={user}>
             <UserAvatar user={user} fallback={user} />
             <UserName user={user} />
+            {ignored && (
+              <>
+                <small>{t.onlyIgnored}</small>
+                <button
+                  type="button"
+                  aria-label={t.blockPerson(fullNameOf(user, user))}
+                  onClick={() => {
+                    blocked.set(user, true);
+                  }}
+                >
+                  {t.blockIgnored}
+                </button>
+              </>
+            )}
             <button
               type="button"
               aria-label={t.unblockPerson(fullNameOf(user, user))}

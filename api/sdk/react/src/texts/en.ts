@@ -197,6 +197,8 @@ const released = {
 
 /** New texts go here. They are optional for apps, so that a complete translation of an earlier release still compiles. */
 const added = {
+  onlyIgnored: "Ignored",
+  blockIgnored: "Block",
   viaAssistant: "via assistant",
   ...people.en,
   ...attention.en,

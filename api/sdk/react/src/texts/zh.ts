@@ -180,6 +180,8 @@ export const zh: Texts = {
   unblock: "取消屏蔽",
   blocked: (name) => `已屏蔽 ${name}。对方不能再私信、呼叫、邀请或提到你。`,
   unblocked: (name) => `已取消屏蔽 ${name}。`,
+  onlyIgnored: "已忽略",
+  blockIgnored: "屏蔽",
   nobodyBlocked: "你没有屏蔽任何人。",
   ban: "封禁",
   banPerson: (name) => `封禁 ${name}`,

@@ -34,11 +34,16 @@ pub(crate) fn add<V: View>(
             && !mentions.users.contains(&user)
             && let Some(name) = read.name_of(user)?
             && read.member(room, user, &name)?.is_some()
-            && !blocks::is_blocked(&read, context.caller.id, user)?
+            && !blocks::is_blocked_openly(&read, context.caller.id, user)?
         {
-            text.push_str(" /");
-            text.push_str(&user.0.to_string());
-            mentions.users.push(user);
+            let word = format!("/{}", user.0);
+            if !blocks::is_blocked_secretly(&read, context.caller.id, user)? {
+                mentions.users.push(user);
+            } else if text.split(' ').any(|it| it == word || it == name) {
+                continue;
+            }
+            text.push(' ');
+            text.push_str(&word);
         }
     }
     Ok(mentions.users[named..].to_vec())

@@ -94,7 +94,7 @@ impl TypedQuery for LookUpMentions {
         // Only a member shares a room with all of them, which the policy may require for seeing their presence.
         if has_here && (groups::lists_users(who) || read.member(room, who.id, &who.name)?.is_some()) {
             for (_, name, id) in members {
-                if id != who.id && !meant.members.contains_key(&name) && !blocks::is_blocked(read, who.id, id)? {
+                if id != who.id && !meant.members.contains_key(&name) && !blocks::is_blocked_openly(read, who.id, id)? {
                     meant.if_online.push((name, id));
                 }
             }

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use super::mark_room;
 use crate::access::bans;
+use crate::accounts::blocks;
 use crate::chat::mentions;
 use crate::engine::prelude::*;
 use crate::engine::version::FOLLOWED_THREADS;
@@ -149,7 +150,9 @@ pub(super) fn add_first_followers<V: View>(
             && let Some(message) = read.unrestricted().row(at::Message { room, seq })?
         {
             users.insert(message.sender);
-            users.extend(mentions::mentioned_users(&read, message.mentions.0.as_deref())?);
+            for user in mentions::mentioned_users(&read, message.mentions.0.as_deref())? {
+                users.extend((!blocks::is_blocked_secretly(&read, message.sender, user)?).then_some(user));
+            }
         }
     }
     let mut undecided = Vec::new();

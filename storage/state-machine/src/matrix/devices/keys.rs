@@ -6,7 +6,7 @@ use super::key_changes;
 use crate::access::room_state;
 use crate::accounts::blocks;
 use crate::engine::prelude::*;
-use crate::engine::version::MATRIX;
+use crate::engine::version::{KEPT_KEYS, MATRIX};
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::{content, devices, users};
 use crate::policy::quota;
@@ -275,7 +275,8 @@ fn claim<V: View>(
     id: &str,
     algorithm: &str,
 ) -> Result<Option<PublicKey>, Fatal> {
-    if blocks::is_unwanted(context, user)? {
+    // Without a one-time key, a blocked user could send no room key.
+    if context.version < KEPT_KEYS && blocks::is_unwanted(context, user)? {
         return Ok(None);
     }
     let (read, key) = (context.read(), at::MatrixDevice { user, device: id });

@@ -1,49 +1,21 @@
-//! Messages to single devices, which carry the keys of encrypted rooms. Each device has an inbox in the order of sending.
+//! Sends messages to single devices. They carry the keys of encrypted rooms, and wait in each device's [`inbox`].
 
 use std::collections::BTreeMap;
 
+use super::inbox::{self, ToDeviceRow};
 use super::key_changes;
 use crate::access::event_ids::Point;
 use crate::accounts::blocks;
 use crate::engine::prelude::*;
-use crate::engine::version::MATRIX;
+use crate::engine::version::{KEPT_KEYS, MATRIX};
 use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::content::{self, EVENT_BYTES_MAX};
 use crate::matrix::{devices, send, users};
 use crate::policy::quota;
 
-/// The maximum size of an inbox, and of one sender's messages in it. A further message is dropped, because a device that
-/// is gone must not make a request fail for the others.
-const INBOX_BYTES_MAX: u64 = 64 << 20;
-const SENDER_BYTES_MAX: u64 = 4 << 20;
-/// Once an inbox is a quarter full, a sender gets only this much. So a few accounts cannot keep out others' keys.
-const CROWDED_SENDER_BYTES_MAX: u64 = 64 << 10;
-/// What a message counts for beside its type and content.
-const OVERHEAD_BYTES: usize = 128;
 /// The maximum number of recipients that a request names, and the maximum size of all copies that it stores.
 const RECIPIENTS_MAX: usize = 2000;
 pub(crate) const REQUEST_BYTES_MAX: u64 = 8 << 20;
-/// The maximum number of messages that one command deletes. The next one goes on.
-const DELETED_MAX: usize = 1000;
-/// The sender under which the size of a whole inbox is stored.
-pub(crate) const ALL_SENDERS: UserId = UserId::ROOT;
-
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct ToDeviceRow {
-    pub(crate) sender: UserId,
-    pub(crate) kind: String,
-    pub(crate) content: String,
-}
-
-impl ToDeviceRow {
-    fn bytes(&self) -> u64 {
-        (OVERHEAD_BYTES + self.kind.len() + self.content.len()) as u64
-    }
-}
-
-/// The size of messages in an inbox. It is never zero.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct InboxSizeRow(u64);
 
 /// Sends a message to each of some devices. A repeated transaction id of the same device sends nothing.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -69,7 +41,7 @@ impl SendToDevices {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 #[non_exhaustive]
 pub struct SentToDevices {
-    /// The number of messages that met a full inbox.
+    /// The number of the sender's messages that were lost, because the sender's share of an inbox was full.
     pub dropped: u64,
 }
 
@@ -103,8 +75,11 @@ impl Rules for SendToDevices {
         if send::find_transaction(&context.read(), context.now_ms(), hash)?.is_some() {
             return Ok(Applied { answer, replayed: true });
         }
+        let keeps_keys = context.version >= KEPT_KEYS;
         for (&user, contents) in &self.messages {
-            if blocks::is_unwanted(context, user)? {
+            // A client goes on using a key that it has sent, so losing it would make later messages unreadable too.
+            let is_unwanted = !(keeps_keys && may_carry_keys(&self.kind)) && blocks::is_unwanted(context, user)?;
+            if is_unwanted && !keeps_keys {
                 continue;
             }
             for (id, device) in devices::of_user(&context.read(), user)? {
@@ -115,7 +90,13 @@ impl Rules for SendToDevices {
                 let message = ToDeviceRow { sender, kind, content };
                 bytes += message.bytes();
                 MatrixRefusal::TooManyCopies.unless(bytes <= REQUEST_BYTES_MAX)?;
-                answer.dropped += u64::from(!append(context, user, device.number, &message)?);
+                if is_unwanted {
+                    // It counts like any other message, so that neither the quota nor the revision shows a block.
+                    context.mark_changed();
+                    key_changes::wake(context, user);
+                } else {
+                    answer.dropped += inbox::append(context, user, device.number, &message)?;
+                }
             }
         }
         if context.has_changed() {
@@ -126,61 +107,7 @@ impl Rules for SendToDevices {
     }
 }
 
-/// Returns false if the inbox is full.
-fn append<V: View>(
-    context: &mut Context<'_, V>,
-    user: UserId,
-    device: Revision,
-    message: &ToDeviceRow,
-) -> Result<bool, Fatal> {
-    let keys = [message.sender, ALL_SENDERS].map(|sender| at::InboxSize { user, device, sender });
-    let size_after = |key| Ok::<_, Fatal>(context.read().row(key)?.map_or(0, |InboxSizeRow(it)| it) + message.bytes());
-    let sizes = [size_after(keys[0])?, size_after(keys[1])?];
-    let is_crowded = sizes[1] > INBOX_BYTES_MAX / 4;
-    let sender_bytes_max = if is_crowded {
-        CROWDED_SENDER_BYTES_MAX
-    } else {
-        SENDER_BYTES_MAX
-    };
-    if sizes[0] > sender_bytes_max || sizes[1] > INBOX_BYTES_MAX {
-        return Ok(false);
-    }
-    for (key, size) in keys.into_iter().zip(sizes) {
-        context.put(key, &InboxSizeRow(size));
-    }
-    let rev = context.rev;
-    context.put(at::ToDevice { user, device, rev }, message);
-    key_changes::wake(context, user);
-    Ok(true)
-}
-
-/// Deletes a device's messages up to a revision. It deletes them one by one, because a range deletion empties the caches.
-pub(crate) fn delete_received<V: View>(
-    context: &mut Context<'_, V>,
-    user: UserId,
-    device: Revision,
-    through: Revision,
-) -> Result<(), Fatal> {
-    let [from, to] = [Revision(0), Point::after(through).rev].map(|rev| at::ToDevice { user, device, rev });
-    for (key, message) in context.read().rows(from..to, false, DELETED_MAX)? {
-        delete(context, key, &message)?;
-    }
-    Ok(())
-}
-
-pub(crate) fn delete<V: View>(
-    context: &mut Context<'_, V>,
-    key: at::ToDevice,
-    message: &ToDeviceRow,
-) -> Result<(), Fatal> {
-    context.delete_invisible(key);
-    let at::ToDevice { user, device, .. } = key;
-    for sender in [message.sender, ALL_SENDERS] {
-        let key = at::InboxSize { user, device, sender };
-        match context.read().require(key)?.0 - message.bytes() {
-            0 => context.delete_invisible(key),
-            left => context.put_invisible(key, &InboxSizeRow(left)),
-        }
-    }
-    Ok(())
+/// Returns whether messages of this type hold room keys, or say why there are none.
+pub(crate) fn may_carry_keys(kind: &str) -> bool {
+    matches!(kind, "m.room.encrypted" | "m.room_key.withheld")
 }

@@ -35,6 +35,6 @@ impl Snapshot<'_> {
 
     #[doc(hidden)]
     pub fn hides_presence(&self, contact: UserId) -> Result<bool, Fatal> {
-        blocks::is_blocked(&self.read, self.who.id, contact)
+        blocks::is_blocked_openly(&self.read, self.who.id, contact)
     }
 }

@@ -25,6 +25,7 @@ use crate::access::stays::History;
 use crate::access::{bans, listing};
 use crate::accounts::blocks;
 use crate::chat::history::visibility::of_outsider;
+use crate::chat::invitations;
 use crate::engine::prelude::*;
 use crate::entity::Role;
 use crate::lists::refusals::matrix::MatrixRefusal;
@@ -91,6 +92,7 @@ impl OwnMembership {
 }
 
 impl Snapshot<'_> {
+    /// Returns `None` also for an invitation that is hidden from the caller.
     pub fn membership(&self, room: RoomId) -> Result<Option<OwnMembership>, Fatal> {
         let Some(row) = self.member_row(room)? else {
             return Ok(None);
@@ -102,6 +104,9 @@ impl Snapshot<'_> {
             Some(deletion) if is_present => (Membership::Leave, Point::first_event(deletion.rev)),
             _ => (row.membership, row.event),
         };
+        if membership == Membership::Invite && invitations::is_hidden(&self.read, room, self.who.id)? {
+            return Ok(None);
+        }
         let stay = row.stay.filter(|_| !row.is_forgotten);
         let returned = row.returned.0.max(of_room.backfilled.0);
         let returned = returned.filter(|_| is_present).map(Point::before);

@@ -8,9 +8,10 @@ use crate::access::event_ids::Point;
 use crate::access::history::Membership::{self, Ban, Join, Knock, Leave};
 use crate::access::listing;
 use crate::access::roles::RoomAccess;
+use crate::access::room_state;
 use crate::access::rooms::visible_target;
 use crate::accounts::retained;
-use crate::chat::invitations::Invite;
+use crate::chat::invitations::{self, Invite};
 use crate::chat::members::{PutMember, RemoveMember};
 use crate::engine::prelude::*;
 use crate::engine::version::{MATRIX_ROOMS, WRITE_GATE};
@@ -19,11 +20,14 @@ use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::timeline::Timeline;
 use crate::matrix::{NativeRoom, audited, content, run_native, users};
 use crate::moderation::bans::{BanUser, NewBan};
+use crate::policy::quota::Quota;
 use crate::policy::{enforce, look_alikes, quota};
 use crate::{fields, moderation, undo};
 
 /// The maximum size of a member event's content. A list of members reads one for each member.
 const CONTENT_BYTES_MAX: usize = 4 << 10;
+/// The cluster version from which a repeated invitation can write another event.
+const RENEWED_INVITATIONS: u32 = 7;
 
 pub(super) fn put<V: View>(
     context: &mut Context<'_, V>,
@@ -124,6 +128,7 @@ pub(super) fn put<V: View>(
             },
         )?),
         (Leave | Ban | Knock | Membership::Invite, Membership::Invite, false) => {
+            let was_hidden = was == wanted && invitations::is_hidden(&context.read(), room, id)?;
             run_native(
                 context,
                 Invite {
@@ -132,9 +137,14 @@ pub(super) fn put<V: View>(
                     invited: true,
                 },
             )?;
-            // A repeated invitation is free, so it must not write another event.
-            if let Some(before) = before.filter(|_| was == wanted) {
-                return Ok(before.event);
+            if was_hidden && !invitations::is_hidden(&context.read(), room, id)? {
+                // The hidden invitation has ended, and the caller's takes its place.
+                Timeline::require(context, room)?.put_member(id, Leave, json!({}))?;
+            } else if let Some(before) = before.filter(|_| was == wanted) {
+                if !renews_invitation(context, room, before.event, &content)? {
+                    return Ok(before.event);
+                }
+                quota::charge(context, Quota::Invitations, 1)?;
             }
         }
         (_, Ban, false) => {
@@ -160,6 +170,21 @@ pub(super) fn put<V: View>(
     let point = timeline.put_member(id, wanted, content)?;
     timeline.mirror_member(id)?;
     Ok(point)
+}
+
+/// Returns whether a repeated invitation writes another event, which notifies again. Only the inviter can do that, with
+/// another content. A new sender would decide whether the invitation is hidden from a user who ignores one of the two.
+fn renews_invitation<V: View>(
+    context: &Context<'_, V>,
+    room: RoomId,
+    point: Point,
+    content: &Value,
+) -> Result<bool, Fatal> {
+    if context.version < RENEWED_INVITATIONS {
+        return Ok(false);
+    }
+    let earlier = context.read().unrestricted().require(at::Timeline { room, point })?;
+    Ok(earlier.sender == context.caller.id && room_state::parse(earlier.inline_content()) != *content)
 }
 
 fn new_ban(content: &Value) -> NewBan {

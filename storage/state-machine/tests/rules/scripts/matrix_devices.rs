@@ -45,7 +45,8 @@ pub(super) fn command(verb: &str, part: &mut Part) -> Option<Command> {
         }
         "sign" => AddSignatures::new(vec![(UserId(number(part)), word(part))]).into(),
         "to-device" => {
-            let mut send = SendToDevices::new("org.example".to_owned(), word(part));
+            let kind = part.take("type").unwrap_or_else(|| "org.example".to_owned());
+            let mut send = SendToDevices::new(kind, word(part));
             let to = send.messages.entry(UserId(number(part))).or_default();
             to.insert(word(part), word(part));
             send.into()
