@@ -15,7 +15,7 @@ use crate::app_services::AppServices;
 use crate::delayed::memory::Delays;
 use crate::error::Error;
 use crate::oauth::assistants::clients::Fetches;
-use crate::oauth::device_grant::Polls;
+use crate::oauth::device_polls::Polls;
 use crate::push::counts::CountCache;
 use crate::sync::devices::SyncNotes;
 use crate::sync::indexing::INDEXED_ROOMS_MIN;

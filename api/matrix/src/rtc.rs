@@ -10,7 +10,8 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD_NO_PAD;
 use http::StatusCode;
 use quorate_service::Service;
-use quorate_service::livekit::{LiveKit, Participant};
+use quorate_service::livekit::LiveKit;
+use quorate_service::livekit::requests::Participant;
 use quorate_service::replica::Level;
 use quorate_state_machine::matrix::{CallHolder, ReadMatrix, Snapshot};
 use quorate_state_machine::{Caller, Revision, RoomId, UserId};
@@ -26,8 +27,6 @@ const SERVICE_PATH: &str = "/_matrix/livekit";
 /// The slot of a room's call, and its earlier name. Further slots would let one member fill the server with rooms.
 const SLOTS: [&str; 2] = ["m.call#room", "m.call#ROOM"];
 const ID_BYTES_MAX: usize = 255;
-/// A node creates this many rooms at once, so that the leader has connections left for removals. Further requests wait.
-pub(crate) const CREATIONS_MAX: usize = 4;
 
 /// The metadata of a token. LiveKit lists it with the participant, so the leader needs no record of the tokens.
 #[derive(Serialize, Deserialize)]

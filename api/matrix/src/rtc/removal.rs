@@ -8,7 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use quorate_service::livekit::{Failure, LiveKit};
+use quorate_service::livekit::LiveKit;
+use quorate_service::livekit::requests::Failure;
 use quorate_service::push::{PushError, propose};
 use quorate_service::replica::Level;
 use quorate_state_machine::RoomId;

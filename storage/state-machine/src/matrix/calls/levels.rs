@@ -16,10 +16,6 @@ use crate::lists::refusals::matrix::MatrixRefusal;
 use crate::matrix::timeline::Timeline;
 use crate::matrix::{EVENT_BYTES_MAX, is_ready};
 
-/// A step ends after this many rooms, or this many bytes of their power levels.
-const STEP_ROOMS_MAX: usize = 25;
-const STEP_BYTES_MAX: usize = 32 << 10;
-
 /// The first room that has not been read, or `None` after the last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct CallLevelsRow(pub(crate) Option<RoomId>);
@@ -41,7 +37,7 @@ fn add(levels: &mut Value, level: i64) {
     }
 }
 
-/// Gives the next rooms the level for calls. New rooms get it from the first step on. Root only: the leader proposes it.
+/// Gives the next room the level for calls. New rooms get it from the first step on. Root only: the leader proposes it.
 ///
 /// ```script
 /// raise-version 7
@@ -82,29 +78,24 @@ impl Rules for OpenRoomsToCalls {
             return Ok(Applied::new(Swept { more: false }));
         };
         let [from, to] = [first, RoomId(u64::MAX)].map(|room| at::MatrixRoom { room });
-        let (rooms, mut bytes, mut next) = (context.read().rows(from..to, false, STEP_ROOMS_MAX + 1)?, 0, None);
-        for (index, (at::MatrixRoom { room }, _)) in rooms.into_iter().enumerate() {
-            if index == STEP_ROOMS_MAX || bytes >= STEP_BYTES_MAX {
-                next = Some(room);
-                break;
-            }
-            context.next_revision();
-            bytes += retained::open(context, room, |context| open_room(context, room))?;
+        let rooms = context.read().rows(from..to, false, 2)?;
+        if let Some(&(at::MatrixRoom { room }, _)) = rooms.first() {
+            retained::open(context, room, |context| open_room(context, room))?;
         }
+        let next = rooms.get(1).map(|(key, _)| key.room);
         context.put_invisible(at::CallLevels {}, &CallLevelsRow(next));
         Ok(Applied::new(Swept { more: next.is_some() }))
     }
 }
 
-/// Returns the size of the room's power levels.
-fn open_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<usize, Fatal> {
+fn open_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
     let read = context.read();
     let Some(row) = read.row(at::Room { room })? else {
-        return Ok(0);
+        return Ok(());
     };
     let before = level_text::current(&read, room)?;
     let Some(mut timeline) = Timeline::open(context, room)? else {
-        return Ok(0);
+        return Ok(());
     };
     let (mut levels, of_messages) = (Value::clone(&before), before["events_default"].as_i64().unwrap_or(0));
     // The entry of a Matrix room stays when the room is opened again. Until then, the gate for writing refuses calls.
@@ -118,5 +109,5 @@ fn open_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<usiz
     if levels != *before {
         timeline.put_state(POWER_LEVELS, "", &levels)?;
     }
-    Ok(levels.to_string().len())
+    Ok(())
 }
