@@ -183,6 +183,11 @@ def test_deactivation_with_erase_follows_the_policy():
         waits = ada.post("/account/deactivate", {"erase": True, "auth": ada.auth()})
         assert error_of(waits) == FORBIDDEN and "waits for an admin" in waits.json()["error"]
         ok(ROOT.request("DELETE", f"/v1/users/{ada.name}/suspension"))
+        ok(bob.post(f"/users/{ada.id}/report", {"reason": "spam"}))
+        waits = ada.post("/account/deactivate", {"erase": True, "auth": ada.auth()})
+        assert error_of(waits) == FORBIDDEN and "waits for an admin" in waits.json()["error"]
+        report = ROOT.get("/v1/reports", all="true", limit=500)["subject_reports"][-1]
+        ok(ROOT.request("DELETE", f"/v1/reports/{report['report']}"))
         ok(ada.post("/account/deactivate", {"erase": True, "auth": ada.auth()}))
     finally:
         ok(ROOT.request("PATCH", "/v1/policy", {"self_erasure": "off"}))

@@ -300,3 +300,40 @@ test("others neither see nor load administration", async (t) => {
     assert.ok(!(await (await fetch(url)).text()).includes("Lift the suspension"), url);
   }
 });
+
+test("reports from a Matrix client lead to a suspension and to the deletion of a room", LONG, async (t) => {
+  const { root, urls } = fixture.cluster;
+  const seller = await fixture.newUser(t, "seller");
+  await seller.join("watches", { create: true });
+  const title = `<b>Cheap</b> ${"watches".repeat(12)}`;
+  const { id } = await root.patch("/v1/rooms/{room}", { path: { room: "watches" }, body: { title } });
+  await fixture.newUser(t, "rita");
+  const { token } = await root.post("/v1/users/{user}/sessions", { path: { user: "rita" }, body: {} });
+  await root.post("/v1/matrix", { body: { server_name: "localhost" } });
+  const report = (path, reason) =>
+    fetch(`${urls[0]}/_matrix/client/v3/${path}/report`, {
+      method: "POST",
+      headers: { authorization: `Bearer ${token}` },
+      body: JSON.stringify({ reason }),
+    });
+  await eventually(async () => (await fetch(`${urls[0]}/_matrix/client/v3/login`)).ok, "Matrix is on");
+  assert.ok((await report("users/@seller:localhost", "")).ok);
+  assert.ok((await report(`rooms/!${id}:localhost`, "Only advertising")).ok);
+
+  const page = await openAsAdmin(t, "iris", "reports", { ...PHONE, locale: "en" });
+  await page.getByText(`${title} (watches)`).waitFor();
+  assert.deepEqual(await page.locator(".admin-report h2").allInnerTexts(), ["No reason given", "Only advertising"]);
+  await checkAppearance(page, "phone-admin-subject-reports");
+  await press(page, "Suspend");
+  await page.getByLabel("Reason").fill("Advertising");
+  await confirm(page, "Suspend");
+  assert.ok((await root.get("/v1/suspensions")).suspensions.some(({ user }) => user === "seller"));
+  await press(page, "Delete the room");
+  await confirm(page, "Delete the room");
+  await page.getByText("Deleted since").waitFor();
+  for (const reason of ["No reason given", "Only advertising"]) {
+    const card = page.locator(".admin-report", { hasText: reason });
+    await card.getByRole("button", { name: "Close the report" }).click();
+    await card.waitFor({ state: "detached" });
+  }
+});

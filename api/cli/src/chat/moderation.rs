@@ -1,8 +1,10 @@
 //! `quorate moderate …`: manages invitations, bans, bulk redaction and reports.
 
+use std::collections::BTreeMap;
+
 use clap::Subcommand;
 use quorate_client::Client;
-use quorate_client::wire::{BanList, NewBan, NewRedactions, ReportList};
+use quorate_client::wire::{BanList, NewBan, NewRedactions, Report, ReportList, SubjectReport};
 use serde_json::json;
 
 use super::history::time;
@@ -55,7 +57,8 @@ pub enum Moderate {
     /// Report a message to the admins. Except in a direct room, the room's owners and moderators also see the report,
     /// unless it is about their own message
     Report { room: String, seq: u64, reason: String },
-    /// List open reports, oldest first: all of them (admins only), or those of one room
+    /// List open reports, oldest first: all about messages, rooms and users (admins only), or those about one room's
+    /// messages
     Reports {
         /// List this room's reports, as its owners and moderators see them
         #[arg(long)]
@@ -183,28 +186,61 @@ fn reported_texts(text: Option<&str>, further: &[String]) -> String {
 
 async fn reports(client: &Client, output: &Output) -> Result<(), Failure> {
     let page = async |limit, cursor: Option<String>| {
-        let page = client.reports(limit, cursor.as_deref()).await?;
-        Ok((page.reports, page.next_cursor))
+        let mut page = match client.all_reports(limit, cursor.as_deref()).await {
+            // A node before 0.3.0 refuses the parameter, and has only reports about messages.
+            Err(error) if error.code() == Some("bad_request") => client.reports(limit, cursor.as_deref()).await?,
+            page => page?,
+        };
+        let next_cursor = page.next_cursor.take();
+        Ok((vec![page], next_cursor))
     };
-    let list = ReportList {
-        reports: pagination::all(None, page).await?,
+    let mut list = ReportList {
+        reports: Vec::new(),
+        subject_reports: Vec::new(),
         next_cursor: None,
     };
+    for page in pagination::all(None, page).await? {
+        list.reports.extend(page.reports);
+        list.subject_reports.extend(page.subject_reports);
+    }
     output.table(&list, &["report", "room", "seq", "by", "reason", "text"], || {
-        let rows = list.reports.iter().map(|report| {
-            let message = report.copy.as_ref().or(report.message.as_ref());
-            let text = message.and_then(|message| message.text.as_deref());
-            vec![
-                report.report.to_string(),
-                report.room.clone(),
-                report.seq.to_string(),
-                report.by.clone(),
-                escape_text(&report.reason),
-                reported_texts(text, &report.further_texts),
-            ]
-        });
-        rows.collect()
+        let of_messages = list.reports.iter().map(|it| (it.report, message_row(it)));
+        let of_subjects = list.subject_reports.iter().map(|it| (it.report, subject_row(it)));
+        BTreeMap::from_iter(of_messages.chain(of_subjects))
+            .into_values()
+            .collect()
     })
+}
+
+fn message_row(report: &Report) -> Vec<String> {
+    let message = report.copy.as_ref().or(report.message.as_ref());
+    let text = message.and_then(|message| message.text.as_deref());
+    vec![
+        report.report.to_string(),
+        report.room.clone(),
+        report.seq.to_string(),
+        report.by.clone(),
+        escape_text(&report.reason),
+        reported_texts(text, &report.further_texts),
+    ]
+}
+
+fn subject_row(report: &SubjectReport) -> Vec<String> {
+    let about = match (&report.user, &report.room, &report.title) {
+        (Some(user), ..) => format!("(the user {user})"),
+        (_, Some(_), Some(title)) => format!("(the whole room: {})", escape_text(title)),
+        (_, Some(_), None) => "(the whole room)".to_owned(),
+        _ if report.user_id.is_some() => "(a deleted user)".to_owned(),
+        _ => "(a deleted room)".to_owned(),
+    };
+    vec![
+        report.report.to_string(),
+        report.room.clone().unwrap_or_else(|| "-".to_owned()),
+        "-".to_owned(),
+        report.by.clone(),
+        escape_text(&report.reason),
+        about,
+    ]
 }
 
 async fn room_reports(client: &Client, room: &str, output: &Output) -> Result<(), Failure> {

@@ -1,14 +1,16 @@
-//! Routes for reports of messages, for admins and for a room's moderators.
+//! Routes for reports, for admins and for a room's moderators.
 
 use axum::response::Response;
 use http::StatusCode;
 use quorate_client::wire;
+use quorate_state_machine::moderation::reports::subjects::{ListAllReports, ReportedSubject};
 use quorate_state_machine::moderation::reports::{DismissReport, ListRoomReports, Report};
 use quorate_state_machine::{CloseReport, Code, ListPage, ListReports, ReportMessage, Revision, fields};
+use serde_json::json;
 
 use crate::http::cursor::{self, List};
 use crate::http::json::Object;
-use crate::http::operation::Operation;
+use crate::http::operation::{Operation, Parameter};
 use crate::http::problem::Problem;
 use crate::http::reply::{self, ResponseExt};
 use crate::http::request::Call;
@@ -17,6 +19,11 @@ use crate::render::time::format_ms;
 use crate::routes::{Table, page_params, with_next_link};
 
 const REPORTS: List = List('p');
+const ALL: Parameter = Parameter::optional(
+    "all",
+    || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
+    "If `true`, also list the reports about rooms and users, in `subject_reports`. `limit` counts both kinds.",
+);
 
 pub(super) fn routes(table: Table) -> Table {
     table
@@ -34,6 +41,7 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::new(wire::LIST_REPORTS, "List the open reports")
                 .description("Oldest first. For admins.")
                 .list()
+                .query(&[ALL])
                 .errors(&[Code::Forbidden]),
             reports,
         )
@@ -89,22 +97,32 @@ async fn list(call: &Call, room: Option<String>) -> Result<Response, Problem> {
     let (intent, page) = (call.read_intent(&params)?, ListReports { after, limit });
     let read = match room {
         Some(room) => call.read(intent, ListRoomReports::new(room, page)).await?,
+        None if params.flag(ALL.name)? => call.read(intent, ListAllReports(page)).await?,
         None => call.read(intent, page).await?,
     };
     let ListPage { items, next } = read.answer;
     let next_cursor = next.map(|Revision(last)| cursor::encode(REPORTS, &last.to_string()));
-    let list = Object::default()
-        .list("reports", items.into_iter().map(render))
-        .optional("next_cursor", next_cursor.as_ref());
+    let (of_messages, of_subjects): (Vec<_>, Vec<_>) = items.into_iter().partition(|it| it.subject.is_none());
+    let mut list = Object::default().list("reports", of_messages.into_iter().map(render));
+    if !of_subjects.is_empty() {
+        list = list.list("subject_reports", of_subjects.into_iter().map(render));
+    }
+    let list = list.optional("next_cursor", next_cursor.as_ref());
     let response = reply::object(StatusCode::OK, list).with_position(read.position);
     Ok(with_next_link(response, call, &params, next_cursor.as_deref()))
 }
 
 pub(crate) fn render(report: Report) -> Object {
-    Object::default()
-        .field("report", &report.report.0)
-        .field("room", &report.room)
-        .field("seq", &report.seq.0)
+    let object = Object::default().field("report", &report.report.0);
+    let object = match report.subject {
+        None => object.field("room", &report.room).field("seq", &report.seq.0),
+        Some(ReportedSubject::Room { id, name, title }) => object
+            .field("room_id", &id.0)
+            .optional("room", name)
+            .optional("title", title),
+        Some(ReportedSubject::User { id, name }) => object.field("user_id", &id.0).optional("user", name),
+    };
+    object
         .optional("by", Some(report.by).filter(|by| !by.is_empty()))
         .field("reason", &report.reason)
         .field("at", &format_ms(report.at_ms))

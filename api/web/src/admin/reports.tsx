@@ -11,12 +11,14 @@ import { Suspend } from "./person.js";
 import { t } from "./texts.js";
 
 type Report = components["schemas"]["Report"];
+type SubjectReport = components["schemas"]["SubjectReport"];
 
 export function Reports(): VNode {
   useStore(chat);
   const [limit, setLimit] = useState(PAGE);
-  const loaded = useList(() => chat.quorate.get("/v1/reports", { query: { limit } }), [limit]);
-  const { reports, next_cursor } = loaded.value ?? {};
+  const loaded = useList(() => chat.quorate.get("/v1/reports", { query: { limit, all: "true" } }), [limit]);
+  const { value } = loaded;
+  const reports = value && [...value.reports, ...(value.subject_reports ?? [])].sort((a, b) => a.report - b.report);
   return (
     <div class="admin-column">
       <div class="with-button">
@@ -27,33 +29,31 @@ export function Reports(): VNode {
       </div>
       <LoadStatus of={loaded} />
       <ul class="cards">
-        {reports?.map((report) => (
-          <Card key={report.report} report={report} onChange={loaded.reload} />
-        ))}
+        {reports?.map((report) =>
+          "seq" in report ? (
+            <MessageCard key={report.report} report={report} onChange={loaded.reload} />
+          ) : (
+            <SubjectCard key={report.report} report={report} onChange={loaded.reload} />
+          ),
+        )}
       </ul>
-      {next_cursor !== undefined && <More limit={limit} setLimit={setLimit} advice={t.closeForMore} />}
+      {value?.next_cursor !== undefined && <More limit={limit} setLimit={setLimit} advice={t.closeForMore} />}
     </div>
   );
 }
 
-function Card({ report, onChange }: { report: Report; onChange: () => void }): VNode {
+interface CardProperties<T> {
+  report: T;
+  onChange: () => void;
+}
+
+function MessageCard({ report, onChange }: CardProperties<Report>): VNode {
   const { room, seq, by, at, reason, message, copy = message, dismissed } = report;
   const isThere = message !== undefined && message.redacted_at === undefined;
   // The id finds the sender after a rename, and never finds a later account of the same name.
   const sender = copy?.sender_id === undefined ? undefined : chat.person(copy.sender_id);
   const other = sender?.id === chat.me?.id ? undefined : sender;
 
-  const button = (label: string, dialog: VNode) => (
-    <button
-      class="qr-danger"
-      type="button"
-      onClick={() => {
-        open(dialog);
-      }}
-    >
-      {label}
-    </button>
-  );
   const remove = async () => {
     await chat.quorate.delete("/v1/rooms/{room}/messages/{seq}", { path: { room, seq } });
     return t.removed;
@@ -61,12 +61,6 @@ function Card({ report, onChange }: { report: Report; onChange: () => void }): V
   const ban = (user: string) => async (form: HTMLFormElement) => {
     await chat.quorate.put("/v1/rooms/{room}/bans/{user}", { path: { room, user }, body: termsOf(form) });
     return t.banned(user);
-  };
-  const closeReport = async () => {
-    if (await runAction(() => chat.quorate.delete("/v1/reports/{report}", { path: { report: report.report } }))) {
-      showNotice(t.reportClosed);
-    }
-    onChange();
   };
 
   return (
@@ -79,10 +73,7 @@ function Card({ report, onChange }: { report: Report; onChange: () => void }): V
         ) : (
           room
         )}{" "}
-        ·{" "}
-        <time dateTime={at} title={fullTimeOf(at)}>
-          {dayOf(at)} {timeOf(at)}
-        </time>
+        · <Time at={at} />
         {dismissed && ` · ${t.dismissedInRoom}`}
       </small>
       {copy && <Quote message={copy} caption={t.asReported(sender?.user ?? copy.sender)} />}
@@ -111,11 +102,90 @@ function Card({ report, onChange }: { report: Report; onChange: () => void }): V
             </ActionDialog>,
           )}
         {other && other.role !== "admin" && button(t.suspend, <Suspend person={other} onChange={onChange} />)}
-        <button class="qr-main" type="button" onClick={() => void closeReport()}>
-          {t.closeReport}
-        </button>
+        <Close report={report.report} onChange={onChange} />
       </div>
     </li>
+  );
+}
+
+/** Shows a report about a whole room or about a user. */
+function SubjectCard({ report, onChange }: CardProperties<SubjectReport>): VNode {
+  const { room, title, user, user_id, by, at, reason } = report;
+  const person = user === undefined || user_id === undefined ? undefined : chat.person(user_id);
+  const isDeleted = (user ?? room) === undefined;
+  const name = <bdi>{title === undefined ? room : `${title} (${room ?? ""})`}</bdi>;
+  const deleteRoom = (room: string) => async () => {
+    await chat.quorate.delete("/v1/rooms/{room}", { path: { room } });
+    return t.roomIsDeleted;
+  };
+  return (
+    <li class="admin-report">
+      <h2>{reason.trim() || t.noReason}</h2>
+      <small>
+        {t.reportedBy(by)} · <Time at={at} />
+      </small>
+      <figure>
+        <figcaption>{user_id === undefined ? t.reportedRoom : t.reportedPerson}</figcaption>
+        {isDeleted && t.deletedSince}
+        {user !== undefined && (
+          <>
+            {person && <bdi>{person.display_name}</bdi>} <bdi>@{user}</bdi>
+          </>
+        )}
+        {room !== undefined && (chat.room(room) ? <a href={hrefOf({ page: "room", room })}>{name}</a> : name)}
+      </figure>
+      <div class="qr-choices">
+        {person && person.role !== "admin" && button(t.suspend, <Suspend person={person} onChange={onChange} />)}
+        {room !== undefined
+          && button(
+            t.deleteRoom,
+            <ActionDialog
+              title={t.deleteRoomQuestion(room)}
+              label={t.deleteRoom}
+              isDanger
+              action={deleteRoom(room)}
+              onChange={onChange}
+            />,
+          )}
+        <Close report={report.report} onChange={onChange} />
+      </div>
+    </li>
+  );
+}
+
+function button(label: string, dialog: VNode): VNode {
+  return (
+    <button
+      class="qr-danger"
+      type="button"
+      onClick={() => {
+        open(dialog);
+      }}
+    >
+      {label}
+    </button>
+  );
+}
+
+function Close({ report, onChange }: CardProperties<number>): VNode {
+  const close = async () => {
+    if (await runAction(() => chat.quorate.delete("/v1/reports/{report}", { path: { report } }))) {
+      showNotice(t.reportClosed);
+    }
+    onChange();
+  };
+  return (
+    <button class="qr-main" type="button" onClick={() => void close()}>
+      {t.closeReport}
+    </button>
+  );
+}
+
+function Time({ at }: { at: string }): VNode {
+  return (
+    <time dateTime={at} title={fullTimeOf(at)}>
+      {dayOf(at)} {timeOf(at)}
+    </time>
   );
 }
 

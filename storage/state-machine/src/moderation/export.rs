@@ -15,6 +15,7 @@ use crate::engine::rows::MessageRevisionRow;
 use crate::engine::version::ERASURE;
 use crate::entity::{Message, MessageRevision};
 use crate::lists::keys::Key;
+use crate::moderation::reports::subjects::Subject;
 use crate::moderation::reports::{Report, ReportRow};
 use crate::names;
 
@@ -245,11 +246,12 @@ fn item(
             if row.by_id.0 != Some(who.id) {
                 return Ok(None);
             }
-            // The reported message is somebody else's.
+            // The reported message is somebody else's. A reported room or user may be hidden from the caller by now.
             MadeItem::Report(Box::new(Report {
                 message: None,
                 copy: None,
                 further_texts: Vec::new(),
+                subject: row.subject.0.map(Subject::without_names),
                 ..row.entity(&read.unrestricted(), rev)?
             }))
         }

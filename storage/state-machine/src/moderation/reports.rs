@@ -1,8 +1,12 @@
-//! Messages that people report.
+//! Messages that people report. `subjects` adds reports about rooms and users.
 //!
 //! Admins see all reports. A room's moderators see those of their room, without the reporter's name. Anybody can own a
 //! room, so moderators can only take a report off their own list, and never see those about their own messages.
 
+#[doc(hidden)]
+pub mod subjects;
+
+use self::subjects::{ReportedSubject, Subject};
 use crate::access::content::{ContentReader, decode_unrestricted};
 use crate::access::roles::RoomAccess;
 use crate::access::stays::History;
@@ -39,6 +43,8 @@ pub struct ReportRow {
     /// What `copy` forwarded, and how many messages of that chain readers were shown. It is a reference, so that it goes
     /// with the original.
     forward: Since<7, Option<(ForwardRow, u32)>>,
+    /// The room or user that is reported. Such a report has no message, and its `room` and `seq` are 0.
+    pub(crate) subject: Since<7, Option<Subject>>,
 }
 
 /// An entry in a room's list of reports. All of the data is in the key.
@@ -118,6 +124,7 @@ impl Rules for ReportMessage {
                 by_id: context.since(Some(user)),
                 further_texts: Since(further_texts),
                 forward: Since(forward),
+                subject: Since(None),
             };
             let rev = context.rev;
             context.put(key, &ReportedRow {});
@@ -292,8 +299,19 @@ impl ReportRow {
         })
     }
 
+    /// Returns the user whom the report accuses, unless it is about a room or has lost its copy.
+    pub(crate) fn accused(&self) -> Option<UserId> {
+        match self.subject.0 {
+            Some(Subject::User(user)) => Some(user),
+            _ => self.copy.0.as_ref().map(|message| message.sender),
+        }
+    }
+
     /// Removes what has been deleted for good since the report was made.
     pub(crate) fn erase_deleted<V: View + ?Sized>(&mut self, read: &Reader<'_, V>) -> Result<(), Fatal> {
+        if self.subject.0.is_some() {
+            return Ok(());
+        }
         let (room, seq) = (self.room, self.seq);
         self.redact_copy_like(read.unrestricted().row(at::Message { room, seq })?.as_ref());
         self.room_name =
@@ -351,11 +369,12 @@ impl ReportRow {
             at_ms: self.at_ms,
             is_dismissed: self.is_dismissed.0,
             further_texts: self.further_texts.0,
+            subject: self.subject.0.map(|it| it.entity(&content.read)).transpose()?,
         })
     }
 }
 
-/// Lists the open reports, oldest first. Admins only.
+/// Lists the open reports about messages, oldest first. Admins only.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListReports {
     pub after: Option<Revision>,
@@ -379,13 +398,17 @@ pub struct Report {
     /// What readers saw beside the text of `copy`.
     #[doc(hidden)]
     pub further_texts: Vec<String>,
+    /// What the report is about, if that is no message. Then `room` is empty and `seq` is 0.
+    #[doc(hidden)]
+    pub subject: Option<ReportedSubject>,
 }
 
 impl TypedQuery for ListReports {
     type Answer = ListPage<Report, Revision>;
 
+    /// The scan may have to skip many reports about rooms and users.
     fn may_take_long(&self) -> bool {
-        is_long(self.limit.saturating_mul(2))
+        true
     }
 
     fn check(&self) -> Result<(), Rejection> {
@@ -393,11 +416,25 @@ impl TypedQuery for ListReports {
     }
 
     fn answer(&mut self, QueryContext { read, who, .. }: &QueryContext<'_>) -> Result<Self::Answer, Stop> {
+        self.page(read, who, |row| row.subject.0.is_none())
+    }
+}
+
+impl ListReports {
+    fn page<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        who: &AuthenticatedCaller,
+        is_wanted: fn(&ReportRow) -> bool,
+    ) -> Result<ListPage<Report, Revision>, Stop> {
         PrivilegedAction::SeeReports.only_if(who.is_admin())?;
         let after = self.after.map(|rev| at::Report { rev }.encode(read.space));
         let report = |key: &[u8], value: &[u8]| {
             let row = decode_unrestricted::<ReportRow>(value)?;
-            row.entity(&read.unrestricted(), at::Report::decode(key)?.rev).map(Some)
+            let rev = at::Report::decode(key)?.rev;
+            is_wanted(&row)
+                .then(|| row.entity(&read.unrestricted(), rev))
+                .transpose()
         };
         let group = KeyGroup::all::<at::Report>();
         Ok(list(read, group, after, self.limit, report, |last| last.report)?)

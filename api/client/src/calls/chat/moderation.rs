@@ -161,6 +161,33 @@ pub struct Report {
     pub dismissed: bool,
 }
 
+/// A user's report about a whole room or about a user. It has either `room_id` or `user_id`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct SubjectReport {
+    /// The report's id.
+    pub report: u64,
+    /// The id of the reported room.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub room_id: Option<u64>,
+    /// The room's present name. Absent if the room is deleted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub room: Option<String>,
+    /// The room's present title, if it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
+    /// The id of the reported user.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user_id: Option<u64>,
+    /// The user's present name. Absent if the user is deleted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    pub by: String,
+    pub reason: String,
+    #[schemars(with = "schema::Time")]
+    pub at: String,
+}
+
 /// A report as a room's moderators see it. It does not name the reporter.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
@@ -196,8 +223,11 @@ pub struct RoomReportList {
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ReportList {
-    /// The open reports, oldest first.
+    /// The open reports about messages, oldest first.
     pub reports: Vec<Report>,
+    /// The open reports about rooms and users, oldest first. Only a request with `all=true` gets them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub subject_reports: Vec<SubjectReport>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
 }
@@ -273,9 +303,15 @@ impl Client {
         self.call(REPORT_MESSAGE, [&room, &seq])?.json(&body).await
     }
 
-    /// Returns one page of open reports, oldest first. Requires an admin. `limit` is 1 to 500.
+    /// Returns one page of open reports about messages, oldest first. Requires an admin. `limit` is 1 to 500.
     pub async fn reports(&self, limit: u32, cursor: Option<&str>) -> Result<ReportList, Error> {
         self.call(LIST_REPORTS, [])?.page(limit, cursor).await
+    }
+
+    /// Like [`Self::reports`], and with the reports about rooms and users. `limit` counts both kinds.
+    pub async fn all_reports(&self, limit: u32, cursor: Option<&str>) -> Result<ReportList, Error> {
+        let call = self.call(LIST_REPORTS, [])?;
+        call.query("all", [true]).page(limit, cursor).await
     }
 
     /// Returns one page of a room's reports, oldest first. For its owners and moderators. `limit` is 1 to 500.

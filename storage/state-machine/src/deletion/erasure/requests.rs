@@ -123,7 +123,7 @@ impl Idempotent for EraseMe {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hold {
     Suspended,
-    /// An open report is about a message of the user. The erasure would destroy that evidence.
+    /// An open report is about the user or one of their messages. The erasure would destroy that evidence.
     Reported,
     /// A thief may have set the secret with which the request was confirmed.
     Unconfirmed,
@@ -144,8 +144,7 @@ fn may_be_reported<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Resu
     let mut reports = OwnedRows::new(read, &owners, at::Report::TAG, &[])?;
     while let Some(rows) = reports.read_some()? {
         for (_, value) in &rows {
-            let copy = decode_unrestricted::<ReportRow>(value)?.copy.0;
-            if copy.is_some_and(|message| message.sender == user) {
+            if decode_unrestricted::<ReportRow>(value)?.accused() == Some(user) {
                 return Ok(true);
             }
         }
