@@ -47,6 +47,9 @@ def test_a_refused_word_reaches_nobody(ada, bob):
     ok(ada.matrix.set_state(room, "m.room.join_rules", {"join_rule": "knock"}))
     edit = {"m.new_content": text("Tea!")} | related("m.replace", message.event_id)
 
+    def put_field(name, value):
+        return ada.request("PUT", f"{CLIENT}/profile/{ada.id}/{name}", {name: value})
+
     def attempts(word):
         poll = {"question": "Which?", "answers": [{"id": "1", "text": word}]}
         return {
@@ -57,6 +60,9 @@ def test_a_refused_word_reaches_nobody(ada, bob):
             "fallback of an edit": ada.matrix.send_event(room, "m.room.message", text(word) | edit),
             "further field": ada.matrix.send_event(room, "m.room.message", text("Tea?") | {"filename": word}),
             "display name": ada.matrix.set_display_name(word),
+            "profile field": put_field("org.example.job", word),
+            "name of a profile field": put_field(f"org.example.{word}", 1),
+            "key in a profile field": put_field("org.example.job", {word: None}),
             "status": ada.request(
                 "PUT", f"{CLIENT}/presence/{ada.id}/status", {"presence": "online", "status_msg": word}
             ),

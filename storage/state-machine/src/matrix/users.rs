@@ -1,5 +1,7 @@
 //! User ids. Each is assigned once, survives a rename and a deletion, and is never given to another user.
 
+pub(crate) mod profile_fields;
+
 use blake2::{Blake2b256, Digest};
 use serde_json::{Value, json};
 
