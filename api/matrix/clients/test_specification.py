@@ -1,4 +1,4 @@
-"""Every answer and every event of the Matrix API fits the schemas of the specification, version 1.11."""
+"""Every answer and every event of the Matrix API fits the schemas of the specification, version 1.17."""
 
 import os
 import re
@@ -25,13 +25,13 @@ CHECKOUT = os.environ.get("QUORATE_TEST_MATRIX_SPEC", "")
 DATA = Path(CHECKOUT).resolve() / "data"
 ENDPOINTS, EVENTS = DATA / "api/client-server", DATA / "event-schemas/schema"
 MEDIA = "/_matrix/media/v3"
-# These endpoints need an issuer, an application service, a site or a TURN server, which the shared nodes lack.
-NEEDS_SETTINGS = "/login/sso/|/appservice/|/thirdparty/protocol/|/preview_url|/turnServer"
+# These need an issuer, a public URL, an application service, a site or a TURN server, which the shared nodes lack.
+NEEDS_SETTINGS = "/login/sso/|/auth_metadata|/appservice/|/thirdparty/protocol/|/preview_url|/turnServer"
 # These endpoints always refuse, because addresses are changed through /v1.
 REFUSED = "POST .*(/requestToken|/3pid(/add|/bind|/delete)?)$"
 
 pytestmark = pytest.mark.skipif(
-    not CHECKOUT, reason="QUORATE_TEST_MATRIX_SPEC must name a checkout of matrix-org/matrix-spec at the tag v1.11"
+    not CHECKOUT, reason="QUORATE_TEST_MATRIX_SPEC must name a checkout of matrix-org/matrix-spec at the tag v1.17"
 )
 
 
@@ -173,6 +173,7 @@ def sign_in_and_out(nobody):
     nobody.get("/_matrix/client/versions")
     # Only a node with --public-url has an answer.
     assert nobody.request("GET", "/.well-known/matrix/client").status_code in (200, 404)
+    assert nobody.request("GET", f"{CLIENT_V1}/auth_metadata").status_code in (200, 404)
     nobody.get(f"{CLIENT}/login")
     nobody.get(f"{CLIENT}/register/available", username=name)
     account = {"username": name, "password": password}
@@ -241,6 +242,7 @@ def use_push(user):
         user.get(f"{rule}/{field}")
     user.get(rule)
     user.get(f"{CLIENT}/pushrules/")
+    user.get(f"{CLIENT}/pushrules/global/")
     call(user, "DELETE", rule)
     call(user, "POST", f"{CLIENT}/pushers/set", {"app_id": "org.example", "pushkey": "a", "kind": None})
     user.get(f"{CLIENT}/pushers")
@@ -251,6 +253,9 @@ def use_space(user, room):
     space = call(user, "POST", f"{CLIENT}/createRoom", {"creation_content": {"type": "m.space"}})["room_id"]
     call(user, "PUT", f"{CLIENT}/rooms/{space}/state/m.space.child/{room.id}", {"via": [SERVER]})
     assert len(user.get(f"{CLIENT_V1}/rooms/{space}/hierarchy")["rooms"]) == 2
+    allow = [{"type": "m.room_membership", "room_id": space}]
+    ok(user.matrix.set_state(room, "m.room.join_rules", {"join_rule": "restricted", "allow": allow}))
+    assert user.get(f"{CLIENT_V1}/room_summary/{room.id}")["allowed_room_ids"] == [space]
 
 
 def use_media(user):
@@ -272,9 +277,12 @@ def use_profiles(ada, bob, avatar):
     ok(ada.v1.set_display_name("Ada L."))
     ok(bob.matrix.set_display_name("Bob Ö."))
     call(ada, "PUT", f"{CLIENT}/profile/{ada.id}/avatar_url", {"avatar_url": avatar})
+    call(ada, "PUT", f"{CLIENT}/profile/{ada.id}/m.tz", {"m.tz": "Europe/London"})
+    call(bob, "DELETE", f"{CLIENT}/profile/{bob.id}/m.tz")
+    call(bob, "POST", f"{CLIENT}/users/{ada.id}/report", {"reason": "spam"})
     call(ada, "PUT", f"{CLIENT}/presence/{ada.id}/status", {"presence": "online", "status_msg": "Tea"})
     for user in (ada, bob):
-        for field in ("", "/displayname", "/avatar_url"):
+        for field in ("", "/displayname", "/avatar_url", "/m.tz"):
             assert bob.request("GET", f"{CLIENT}/profile/{user.id}{field}").status_code in (200, 404)
         bob.get(f"{CLIENT}/presence/{user.id}/status")
         assert call(bob, "POST", f"{CLIENT}/user_directory/search", {"search_term": user.name})["results"]
@@ -284,6 +292,7 @@ def use_account(user, room):
     own = f"{CLIENT}/user/{user.id}"
     user.get(f"{CLIENT}/capabilities")
     user.get(f"{CLIENT}/pushrules/")
+    user.get(f"{CLIENT}/pushrules/global/")
     user.get(f"{CLIENT}/joined_rooms")
     filter_id = call(user, "POST", f"{own}/filter", {"room": {"timeline": {"limit": 3}}})["filter_id"]
     user.get(f"{own}/filter/{filter_id}")
@@ -382,6 +391,7 @@ def read(user, message):
     user.get(f"{CLIENT}/events/{message.event_id}")
     user.get(f"{CLIENT_V1}/rooms/{room.id}/timestamp_to_event", ts=0, dir="f")
     call(user, "POST", f"{room.matrix}/report/{message.event_id}", {"reason": "spam"})
+    call(user, "POST", f"{room.matrix}/report", {"reason": "spam"})
     until(lambda: user.get("/v1/search", q="Sencha")["complete"])
     criteria = {"room_events": {"search_term": "Sencha", "event_context": {"include_profile": True}}}
     found = call(user, "POST", f"{CLIENT}/search", {"search_categories": criteria})
@@ -423,6 +433,7 @@ def test_answers_and_events_fit_the_schemas(checker):
     call(ada, "POST", f"{CLIENT}/createRoom", {"preset": "trusted_private_chat", "is_direct": True, "invite": [bob.id]})
     ada.sync()
     bob.sync(since)
+    bob.sync(since, use_state_after="true")
     bob.get(f"{CLIENT}/events", timeout=0, **{"from": since})
     timeline = {"limit": 2, "unread_thread_notifications": True}
     bob.get(f"{CLIENT}/sync", filter={"room": {"timeline": timeline, "state": {"lazy_load_members": True}}})

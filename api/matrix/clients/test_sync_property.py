@@ -18,13 +18,16 @@ KEYS = ["👍", "tea"]
 class Client:
     """Keeps the state and the timeline of each joined room, as a Matrix client does."""
 
-    def __init__(self, user, rooms):
+    def __init__(self, user, rooms, state_after):
+        """`state_after` is the name of that section, or `None` for a client that takes state from the timeline."""
         self.user, self.rooms, self.since = user, {room.id: room for room in rooms}, None
+        self.state_after = state_after
         self.state, self.timeline, self.invited = {}, {}, set()
         self.gaps = 0
 
     def sync(self, limit):
-        answer = self.user.sync(self.since, limit)
+        wanted = {self.state_after.replace("state_after", "use_state_after"): "true"} if self.state_after else {}
+        answer = self.user.sync(self.since, limit, **wanted)
         rooms, self.since = answer["rooms"], answer["next_batch"]
         self.invited = (self.invited - rooms["join"].keys() - rooms["leave"].keys()) | rooms["invite"].keys()
         for room_id in [*rooms["leave"], *rooms["invite"]]:
@@ -33,7 +36,9 @@ class Client:
         for room_id, section in rooms["join"].items():
             timeline, known = section["timeline"], self.timeline.get(room_id, [])
             assert len(timeline["events"]) <= limit
-            for event in section["state"]["events"] + timeline["events"]:
+            assert [name for name in section if "state" in name] == [self.state_after or "state"]
+            changes = section[self.state_after or "state"]["events"] + ([] if self.state_after else timeline["events"])
+            for event in changes:
                 if "state_key" in event:
                     self.state.setdefault(room_id, {})[event["type"], event["state_key"]] = event
             if timeline["limited"]:
@@ -152,9 +157,17 @@ def unredacted(natives):
 
 
 @pytest.mark.parametrize(
-    ("seed", "history"), [pytest.param(1, "shared", marks=long), (2, "invited"), pytest.param(3, "joined", marks=long)]
+    ("seed", "history", "state_after"),
+    [
+        pytest.param(1, "shared", None, marks=long),
+        (2, "invited", None),
+        pytest.param(3, "joined", None, marks=long),
+        pytest.param(1, "shared", "state_after", marks=long),
+        pytest.param(2, "invited", "org.matrix.msc4222.state_after", marks=long),
+        pytest.param(3, "joined", "state_after", marks=long),
+    ],
 )
-def test_the_folded_sync_equals_the_other_reads(seed, history):
+def test_the_folded_sync_equals_the_other_reads(seed, history, state_after):
     rng = random.Random(seed)
     # Ada owns both rooms and never leaves, so Ada can name every message.
     ada, *others = users = [User.create(name) for name in ("ada", "bob", "cy", "dee")]
@@ -162,7 +175,8 @@ def test_the_folded_sync_equals_the_other_reads(seed, history):
     for room in rooms:
         ok(ada.v1.set_title(room, "Tea house"))
         ok(ada.v1.set_open(room, True))
-    clients, messages, done = [Client(user, rooms) for user in users], {room: {} for room in rooms}, Counter()
+    clients = [Client(user, rooms, state_after) for user in users]
+    messages, done = {room: {} for room in rooms}, Counter()
 
     for step in range(STEPS):
         user, room, through = rng.choice([ada, *users]), rng.choice(rooms), rng.choice(APIS)

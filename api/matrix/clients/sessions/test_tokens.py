@@ -162,3 +162,11 @@ def lead_ms(watcher):
     """Returns by how much the watcher's session outlasts the script's."""
     left_ms = {session["device"]: session["expires_in_ms"] for session in watcher.get("/v1/sessions")["sessions"]}
     return left_ms["Matrix WATCHER"] - left_ms["Matrix SCRIPT"]
+
+
+@long
+def test_a_service_learns_the_port_at_which_to_check_openid_tokens(tmp_path):
+    for url, address in [("https://chat.example.org", "chat.example.org:443"), ("https://[::1]:8443", "[::1]:8443")]:
+        with own_node(tmp_path, "--public-url", url) as root:
+            enable_matrix(root)
+            assert User("nobody", None, OWN_URL).get("/.well-known/matrix/server") == {"m.server": address}

@@ -1,11 +1,11 @@
 //! The summary of a room, and the tree of the rooms in a space. Both show only rooms that the caller is in, is invited to,
 //! may join, may knock at or may read. The tree has unlisted rooms only for those who are in them, or in a space above them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_state_machine::matrix::{Event, Membership, Snapshot, ids};
+use quorate_state_machine::matrix::{Event, Membership, PublicRoom, Snapshot, ids};
 use quorate_state_machine::{Fatal, RoomId};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::directory;
 use crate::call::{Call, Reply, reply};
@@ -26,12 +26,11 @@ pub(super) async fn summary(call: &Call<'_>) -> Reply {
         let Some(room) = state.preview(id)? else {
             return Ok(None);
         };
-        let mut entry = directory::entry(call, &room, state.describe(&room)?);
+        let mut entry = entry(call, state, &room, state.describe(&room)?)?;
         entry["membership"] = state
             .membership(id)?
             .map_or("leave", |own| own.membership.word())
             .into();
-        entry["room_version"] = state.room_version(&room)?;
         Ok(Some(entry))
     });
     reply(
@@ -86,7 +85,7 @@ pub(super) async fn hierarchy(call: &Call<'_>) -> Reply {
             count += 1;
             if count > offset {
                 bytes += children.iter().map(|child| child.content.len() + 256).sum::<usize>();
-                let mut entry = directory::entry(call, &room, fields);
+                let mut entry = entry(call, state, &room, fields)?;
                 entry["children_state"] = json!(StrippedEvent::all(children)?);
                 rooms.push(entry);
             }
@@ -97,6 +96,21 @@ pub(super) async fn hierarchy(call: &Call<'_>) -> Reply {
         read.await?
             .ok_or_else(|| Error::forbidden("there is no such room, or you may not see it"))?,
     )
+}
+
+/// Adds to a room's entry in the directory what a client needs to tell whether its user can join.
+fn entry(
+    call: &Call<'_>,
+    state: &Snapshot<'_>,
+    room: &PublicRoom,
+    fields: BTreeMap<&str, String>,
+) -> Result<Value, Fatal> {
+    let (mut entry, allowing) = (directory::entry(call, room, fields), state.allowing_rooms(room)?);
+    entry["room_version"] = state.room_version(room)?;
+    if !allowing.is_empty() {
+        entry["allowed_room_ids"] = allowing.into_iter().map(|id| call.room_id(id)).collect();
+    }
+    Ok(entry)
 }
 
 fn is_in_or_invited(state: &Snapshot<'_>, room: RoomId) -> Result<bool, Fatal> {

@@ -227,22 +227,26 @@ pub(crate) fn may_join_restricted<V: View + ?Sized>(
     who: &AuthenticatedCaller,
     room: &RoomNameRow,
 ) -> Result<bool, Fatal> {
-    let rules = match room.is_matrix.0 {
-        true => state_content(read, room.room, JOIN_RULES)?,
-        false => room_state::parse("{}"),
-    };
-    if !matches!(rules["join_rule"].as_str(), Some("restricted" | "knock_restricted")) {
-        return Ok(false);
-    }
-    let server_name = room_state::server_name(read)?;
-    for rule in rules["allow"].as_array().into_iter().flatten().take(ALLOWING_ROOMS_MAX) {
-        if rule["type"] == "m.room_membership"
-            && let Some(other) = rule["room_id"].as_str().and_then(|id| parse_room_id(id, &server_name))
-            && read.member(other, who.id, &who.name)?.is_some()
-            && read.has_room(other)?
-        {
-            return Ok(true);
+    if room.is_matrix.0 {
+        for other in allowing_rooms(read, room.room)? {
+            if read.member(other, who.id, &who.name)?.is_some() && read.has_room(other)? {
+                return Ok(true);
+            }
         }
     }
     Ok(false)
+}
+
+/// Returns the rooms whose members may join this one, by its join rule.
+pub(crate) fn allowing_rooms<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<RoomId>, Fatal> {
+    let rules = state_content(read, room, JOIN_RULES)?;
+    if !matches!(rules["join_rule"].as_str(), Some("restricted" | "knock_restricted")) {
+        return Ok(Vec::new());
+    }
+    let server_name = room_state::server_name(read)?;
+    let allowed = rules["allow"].as_array().into_iter().flatten().take(ALLOWING_ROOMS_MAX);
+    Ok(allowed
+        .filter(|rule| rule["type"] == "m.room_membership")
+        .filter_map(|rule| parse_room_id(rule["room_id"].as_str()?, &server_name))
+        .collect())
 }
