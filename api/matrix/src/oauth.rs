@@ -8,6 +8,7 @@ pub(crate) mod assistants;
 pub(crate) mod clients;
 pub(crate) mod consent;
 pub(crate) mod device_grant;
+pub(crate) mod device_polls;
 pub(crate) mod tokens;
 
 use axum::body::Body;
@@ -29,6 +30,7 @@ use crate::call::{Call, Reply, reply};
 use crate::error::Error;
 
 const GRANT_TYPES: [&str; 2] = ["authorization_code", "refresh_token"];
+const DEVICE_GRANT_TYPE: &str = "urn:ietf:params:oauth:grant-type:device_code";
 
 pub(crate) async fn metadata(call: &Call<'_>) -> Reply {
     let issuer = issuer(call)?;
@@ -63,7 +65,7 @@ pub(crate) async fn metadata(call: &Call<'_>) -> Reply {
 }
 
 fn grant_types(has_device_grant: bool) -> Vec<&'static str> {
-    let device = has_device_grant.then_some(device_grant::GRANT_TYPE);
+    let device = has_device_grant.then_some(DEVICE_GRANT_TYPE);
     GRANT_TYPES.into_iter().chain(device).collect()
 }
 

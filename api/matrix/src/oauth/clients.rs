@@ -13,7 +13,7 @@ use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{device_grant, grant_types, pack, public_url, refusal, unpack};
+use super::{DEVICE_GRANT_TYPE, grant_types, pack, public_url, refusal, unpack};
 use crate::call::{Call, Reply};
 use crate::error::Error;
 
@@ -51,7 +51,7 @@ pub(crate) async fn register(call: &Call<'_>) -> Reply {
     let id = pack(&client);
     Metadata::of(&id)?;
     let asked = call.content()?["grant_types"].take();
-    let wants_codes = (asked.as_array()).is_some_and(|all| all.contains(&Value::from(device_grant::GRANT_TYPE)));
+    let wants_codes = (asked.as_array()).is_some_and(|all| all.contains(&Value::from(DEVICE_GRANT_TYPE)));
     let has_device_grant = wants_codes && call.has_version(DEVICE_GRANT).await?;
     if client.redirect_uris.is_empty() && !has_device_grant {
         return Err(refusal(

@@ -2,48 +2,23 @@
 //!
 //! The device gets two codes, shows one and polls with the other. The page calls `entered` and `advance`.
 
-use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use quorate_service::auth::apps::device_codes::{DeviceCode, UserCode};
 use quorate_service::auth::token;
 use quorate_service::replica::Level;
+use quorate_state_machine::Code;
 use quorate_state_machine::accounts::sessions::apps::{App, IsAppBlocked};
 use quorate_state_machine::matrix::{AdvanceUserCode, DEVICE_GRANT, DeviceRequest, UserAnswer, UserCodeStep};
-use quorate_state_machine::{Code, TokenHash};
 use serde_json::{Value, json};
 
 use super::clients::Metadata;
 use super::consent::{CARRIED_BYTES_MAX, Grant, WRONG_SCOPE, parse_scope};
+use super::device_polls::INTERVAL;
 use super::tokens::{self, Form};
 use super::{approve, issuer, not_offered, public_url, refusal};
 use crate::call::{Call, Reply, reply, reply_empty};
 use crate::error::Error;
-
-pub(super) const GRANT_TYPE: &str = "urn:ietf:params:oauth:grant-type:device_code";
-/// The time between two polls. It is short, because the user waits for one poll after entering the code.
-const INTERVAL: Duration = Duration::from_secs(2);
-/// The number of device codes whose last poll a node remembers. A code takes the place of another, which is then
-/// not told to slow down.
-const POLLS_MAX: usize = 1024;
-
-/// The last poll of some device codes. The lock is held only to replace one.
-pub(crate) struct Polls(Mutex<Vec<Option<(TokenHash, Instant)>>>);
-
-impl Default for Polls {
-    fn default() -> Self {
-        Self(Mutex::new(vec![None; POLLS_MAX]))
-    }
-}
-
-impl Polls {
-    /// Records a poll. Half of the interval is enough, because the previous request may have been delayed.
-    fn is_too_early(&self, code: TokenHash, now: Instant) -> bool {
-        let place = usize::from(u16::from_le_bytes([code.0[0], code.0[1]])) % POLLS_MAX;
-        let last = self.0.lock().expect("nothing panics while it holds the lock")[place].replace((code, now));
-        last.is_some_and(|(other, at)| other == code && now < at + INTERVAL / 2)
-    }
-}
 
 /// Gives a device its codes.
 pub(crate) async fn begin(call: &Call<'_>) -> Reply {
@@ -171,18 +146,4 @@ pub(crate) async fn advance(call: &Call<'_>) -> Reply {
 fn user_code(call: &Call<'_>) -> Result<UserCode, Error> {
     public_url(call)?;
     UserCode::parse(call.param("code").unwrap_or_default()).ok_or_else(|| Error::invalid("`code` is mistyped"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_its_own_polls_slow_a_device_down() {
-        let (polls, now, own) = (Polls::default(), Instant::now(), token::hash("own"));
-        assert!(!polls.is_too_early(own, now));
-        assert!(polls.is_too_early(own, now + INTERVAL / 4));
-        assert!(!polls.is_too_early(own, now + INTERVAL));
-        assert!((0..4 * POLLS_MAX).all(|other| !polls.is_too_early(token::hash(&other.to_string()), now)));
-    }
 }

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use super::clients::Metadata;
 use super::consent::{Grant, hash_of};
-use super::{assistants, device_grant, issuer, pack, refusal, unpack};
+use super::{DEVICE_GRANT_TYPE, assistants, device_grant, issuer, pack, refusal, unpack};
 use crate::call::{Call, Reply, reply, reply_empty, terms};
 use crate::error::{Error, UNKNOWN_TOKEN};
 use crate::routes::sessions::tokens::end_if_replayed;
@@ -49,7 +49,7 @@ pub(crate) async fn grant(call: &Call<'_>) -> Reply {
     let granted = match form.get("grant_type")? {
         "authorization_code" => redeem(call, &form).await,
         "refresh_token" => renew(call, &form).await,
-        device_grant::GRANT_TYPE if !call.is_for_assistants() => Box::pin(device_grant::poll(call, &form)).await,
+        DEVICE_GRANT_TYPE if !call.is_for_assistants() => Box::pin(device_grant::poll(call, &form)).await,
         _ => Err(refusal(
             "unsupported_grant_type",
             "this server takes only codes and refresh tokens",

@@ -27,7 +27,11 @@ const advance = (code: string, step: "enter" | "allow" | "deny") => matrix("POST
 
 function problemOf(error: unknown): string {
   const texts = oauthTexts();
-  const known: Record<number, string> = { 400: texts.mistypedCode, 404: texts.endedCode, 429: texts.tooManyCodes };
+  const known: Partial<Record<number, string>> = {
+    400: texts.mistypedCode,
+    404: texts.endedCode,
+    429: texts.tooManyCodes,
+  };
   return (error instanceof QuorateError ? known[error.status ?? 0] : undefined) ?? failureText(error);
 }
 
