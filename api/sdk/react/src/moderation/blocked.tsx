@@ -57,7 +57,7 @@ function BlockedPeople(): ReactNode {
     <>
       <ul className="qr-people">
         {shown.map(({ user, ignored }) => (
-          <li key={user}>
+          <li key={user} className={ignored ? "qr-ignored" : undefined}>
             <UserAvatar user={user} fallback={user} />
             <UserName user={user} />
             {ignored && (
