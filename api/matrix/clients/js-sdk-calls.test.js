@@ -45,7 +45,7 @@ test("a crashed device leaves its call through a killed leader, and the other on
   const shareKey = (user) => adas.keys.has(user) && adas.keys.get(user) === bobs.keys.get(user);
   await eventually(() => both.every(shareKey), "the keys of both");
 
-  // Bob has outlived his first delay, so only restarts can have kept him.
+  // After the first delay, only restarts can keep Bob in the call.
   const restartedAt = async (client, call) =>
     (await client._unstable_getDelayedEvent(call.delayIds[0])).delayed_since_ts;
   const first = await restartedAt(bob, bobs);

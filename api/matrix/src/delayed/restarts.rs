@@ -36,9 +36,9 @@ impl Gossip {
 }
 
 /// Ends the wait even if its request is dropped.
-struct Asking<'a>(&'a App, u64);
+struct WaitGuard<'a>(&'a App, u64);
 
-impl Drop for Asking<'_> {
+impl Drop for WaitGuard<'_> {
     fn drop(&mut self) {
         self.0.delays.waiting().remove(&self.1);
     }
@@ -49,7 +49,7 @@ pub(crate) async fn announce(app: &App, UserId(user): UserId, id: u64) -> bool {
     let (replica, ask) = (&app.service.replica, rand::random());
     let (sender, mut answers) = watch::channel(Answers::default());
     app.delays.waiting().insert(ask, sender);
-    let (_asking, from, nodes) = (Asking(app, ask), replica.status().node, replica.client_urls().len());
+    let (_guard, from, nodes) = (WaitGuard(app, ask), replica.status().node, replica.client_urls().len());
     for round in 0..ROUNDS_MAX {
         let needed = if round < ROUNDS_FOR_ALL { nodes } else { nodes.min(2) };
         let is_enough = |answers: &Answers| answers.has_leader && answers.nodes.len() >= needed;

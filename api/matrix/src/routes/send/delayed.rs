@@ -139,7 +139,7 @@ async fn restart(call: &Call<'_>, id: u64) -> Reply {
 }
 
 pub(crate) async fn get(call: &Call<'_>) -> Reply {
-    reply(shown(call, find(call, id_in_path(call)?).await?))
+    reply(view(call, find(call, id_in_path(call)?).await?))
 }
 
 /// Lists the scheduled events, the next one first. Synapse and matrix-js-sdk have different names for the list.
@@ -149,7 +149,7 @@ pub(crate) async fn list(call: &Call<'_>) -> Reply {
     let ids: Vec<&String> = ids.map(|(_, id)| id).collect();
     all.retain(|it| call.param("status") != Some("finalised") && (ids.is_empty() || ids.contains(&&id_text(it.id))));
     all.sort_by_cached_key(|it| since_ms(call, it).saturating_add(it.delay_ms));
-    let all: Vec<Value> = all.into_iter().map(|it| shown(call, it)).collect();
+    let all: Vec<Value> = all.into_iter().map(|it| view(call, it)).collect();
     reply(json!({ "delayed_events": all, "scheduled": all }))
 }
 
@@ -161,16 +161,16 @@ fn since_ms(call: &Call<'_>, delayed: &Delayed) -> u64 {
 }
 
 /// `delay` and `running_since` are the names in earlier versions of the proposal.
-fn shown(call: &Call<'_>, delayed: Delayed) -> Value {
+fn view(call: &Call<'_>, delayed: Delayed) -> Value {
     let since_ms = since_ms(call, &delayed);
-    let mut shown = json!({
+    let mut json = json!({
         "delay_id": id_text(delayed.id), "room_id": call.room_id(delayed.room), "type": delayed.event.kind,
         "content": serde_json::from_str::<Value>(&delayed.event.content).unwrap_or_default(),
         "delay_ms": delayed.delay_ms, "delay": delayed.delay_ms,
         "delayed_since_ts": since_ms, "running_since": since_ms,
     });
     if let Some(key) = delayed.state_key {
-        shown["state_key"] = key.into();
+        json["state_key"] = key.into();
     }
-    shown
+    json
 }

@@ -8,7 +8,7 @@ impl Snapshot<'_> {
     #[doc(hidden)]
     pub fn delayed_event(&self, id: u64) -> Result<Delayed, Stop> {
         let key = at::Delayed { user: self.who.id, id };
-        Ok(delayed::find(&self.read, key)?.shown(key))
+        Ok(delayed::find(&self.read, key)?.view(key))
     }
 
     #[doc(hidden)]
@@ -16,7 +16,7 @@ impl Snapshot<'_> {
         let mut all = Vec::new();
         for (key, row) in delayed::of_user(&self.read, self.who.id)? {
             if row.stands(&self.read, key.user)? {
-                all.push(row.shown(key));
+                all.push(row.view(key));
             }
         }
         Ok(all)

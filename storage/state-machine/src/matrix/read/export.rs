@@ -131,7 +131,7 @@ fn item<V: View + ?Sized>(
             json!({ "room_id": room, "type": key.kind, "content": parse(&AccountDataRow::from_bytes(value)?.content) })
         }
         Key::Delayed(key) => {
-            let it = DelayedRow::from_bytes(value)?.shown(key);
+            let it = DelayedRow::from_bytes(value)?.view(key);
             json!({
                 "room_id": room_id(it.room, &server_name), "type": it.event.kind, "state_key": it.state_key,
                 "content": parse(&it.event.content), "delay_ms": it.delay_ms, "delayed_since_ts": it.since_ms,

@@ -85,7 +85,7 @@ impl DelayedRow {
         at::DelayedDue { at_ms, user, id }
     }
 
-    pub(crate) fn shown(self, at::Delayed { user, id }: at::Delayed) -> Delayed {
+    pub(crate) fn view(self, at::Delayed { user, id }: at::Delayed) -> Delayed {
         let (from_ms, wait_ms) = self.timer();
         Delayed {
             user,
