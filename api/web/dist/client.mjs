@@ -4440,7 +4440,8 @@ function withRoom(summary, event) {
   }
   const { title, attributes, join, retention, send, slow_ms, hide_history, archived, listed, ...present } = event;
   const optional = { title, attributes, join, retention, send, slow_ms, hide_history, archived, listed };
-  return { ...summary, ...present, ...optional, members_may: event.members_may, last_seq: summary.last_seq };
+  const { members_may, matrix_call } = event;
+  return { ...summary, ...present, ...optional, members_may, matrix_call, last_seq: summary.last_seq };
 }
 function withEdit(summary, event) {
   const last = summary.last_message;
@@ -8391,10 +8392,10 @@ init_error();
 init_random();
 var STORAGE_KEY = "quorate.sign-in";
 var TICKET_PREFIX = "#quorate_ticket=";
-async function leaveForIssuer(issuer, returnTo = location.href) {
+async function leaveForIssuer(issuer, returnTo = location.href, { forMatrixApp = false } = {}) {
   const [url, back] = [new URL(issuer.url), new URL(returnTo, location.href)];
   const pending = { hash: back.hash };
-  back.hash = "";
+  back.hash = forMatrixApp ? "matrix_app" : "";
   url.search = `return_to=${encodeURIComponent(back.href)}`;
   if (isSecureContext) {
     pending.verifier = randomId() + randomId();
