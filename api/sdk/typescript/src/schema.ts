@@ -5048,6 +5048,8 @@ export interface components {
         /** @description A user whom the caller has blocked. */
         Blocked: {
             at: components["schemas"]["Time"];
+            /** @description The user is only ignored in Matrix, and is refused nothing. Blocking them changes that. */
+            ignored?: boolean;
             user: components["schemas"]["Name"];
         };
         /** @description The caller has blocked or unblocked a user. */

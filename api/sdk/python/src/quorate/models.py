@@ -242,6 +242,7 @@ class Batch(TypedDict):
 
 class Blocked(TypedDict):
     at: str
+    ignored: NotRequired[bool]
     user: str
 
 
