@@ -32,7 +32,7 @@ function problemOf(error: unknown): string {
     404: texts.endedCode,
     429: texts.tooManyCodes,
   };
-  return (error instanceof QuorateError ? known[error.status ?? 0] : undefined) ?? failureText(error);
+  return (error instanceof QuorateError ? known[error.status] : undefined) ?? failureText(error);
 }
 
 /** `link` is a query, which may hold the code. */

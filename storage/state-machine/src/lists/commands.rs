@@ -123,8 +123,8 @@ use crate::matrix::ApproveAssistant;
 use crate::matrix::calls::levels::OpenRoomsToCalls;
 use crate::matrix::calls::members::EndCallMembers;
 use crate::matrix::devices::replay::{self, EndReplayedSession};
-use crate::matrix::users::profile_fields::PutProfileField;
 use crate::matrix::send::delayed::{DelayEvent, UpdateDelayed, due::SendDelayed};
+use crate::matrix::users::profile_fields::PutProfileField;
 use crate::matrix::{
     AddServiceUser, AddSignatures, AdvanceAppService, AdvanceUserCode, Approve, ClaimKeys, ClaimedKeys,
     CreateMatrixRoom, EditDevices, EditKeyBackup, EditPushRule, EditPusher, EnableMatrix, FinishUpload, ForgetRoom,
