@@ -27,7 +27,13 @@ impl LiveKit {
     /// Parses `wss://KEY:SECRET@HOST`. The error never quotes the text.
     pub fn parse(text: &str) -> Result<Self, String> {
         let malformed = || "write wss:// and then KEY:SECRET@HOST, with LiveKit's API key and secret".to_owned();
-        let (scheme, rest) = text.trim().split_once("://").ok_or_else(malformed)?;
+        let text = text.trim();
+        let unquoted = |quote: char| text.strip_prefix(quote)?.strip_suffix(quote);
+        let text = unquoted('"').or_else(|| unquoted('\'')).unwrap_or(text);
+        if text.contains(char::is_whitespace) {
+            return Err(format!("it has a space or a line break: {}", malformed()));
+        }
+        let (scheme, rest) = text.split_once("://").ok_or_else(malformed)?;
         let (credentials, address) = rest.rsplit_once('@').ok_or_else(malformed)?;
         let (key, secret) = credentials.split_once(':').ok_or_else(malformed)?;
         let url = Url::parse(&format!("{scheme}://{address}")).map_err(|_| malformed())?;
@@ -85,6 +91,7 @@ mod tests {
     fn the_secret_is_taken_as_it_is_and_never_shown() {
         let text = format!("wss://API1:{SECRET}@rtc.example.org/sfu");
         let server = LiveKit::parse(&format!("{text}/\n")).unwrap();
+        assert_eq!(LiveKit::parse(&format!("'{text}'")).as_ref(), Ok(&server));
         assert_eq!((server.secret.as_str(), server.to_setting()), (SECRET, text));
         assert_eq!(server.http_url(), "https://rtc.example.org/sfu");
         assert_eq!(format!("{server:?}"), "wss://API1:(secret)@rtc.example.org/sfu");
@@ -93,6 +100,7 @@ mod tests {
             (format!("https://k:{SECRET}@a.test"), "write wss://"),
             (format!("wss://:{SECRET}@a.test"), "write wss://"),
             (format!("wss://k: {SECRET}@a.test"), "write wss://"),
+            (format!("wss://k:{SECRET} @a.test"), "has a space"),
             (format!("wss://k:{SECRET}@a.test?x"), "write wss://"),
             (format!("ws://k:{SECRET}@a.test"), "browsers need wss://"),
             ("wss://devkey:secret@a.test".to_owned(), "fewer than 32"),

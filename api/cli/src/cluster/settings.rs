@@ -98,11 +98,11 @@ fn parse(arguments: &[String]) -> Result<BTreeMap<String, String>, String> {
     };
     let mut values = BTreeMap::new();
     for (name, value) in pairs.ok_or("expected NAME=VALUE, such as sign-up=open")? {
+        let is_table = name.strip_prefix(ISSUER_PREFIX).is_some_and(|rest| !rest.contains('.'));
         let value = match value.strip_prefix('@') {
-            Some(path) => read(path).map_err(|why| format!("{name}: {why}"))?,
+            Some(path) => read(path, is_table).map_err(|why| format!("{name}: {why}"))?,
             None => value.to_owned(),
         };
-        let is_table = name.strip_prefix(ISSUER_PREFIX).is_some_and(|rest| !rest.contains('.'));
         let value = match is_table {
             true => with_secrets(value).map_err(|why| format!("{name}: {why}"))?,
             false => value,
@@ -114,10 +114,17 @@ fn parse(arguments: &[String]) -> Result<BTreeMap<String, String>, String> {
     Ok(values)
 }
 
-fn read(path: &str) -> Result<String, String> {
+/// A table keeps its empty lines, so that an error names the right line.
+fn read(path: &str, is_table: bool) -> Result<String, String> {
     let path = if path == "-" { "/dev/stdin" } else { path };
-    let lines = secret::lines(&secret::read(path.as_ref())?)?;
-    Ok(lines.into_iter().map(|(_, line)| line).collect::<Vec<_>>().join("\n"))
+    let mut lines = Vec::new();
+    for (number, line) in secret::lines(&secret::read(path.as_ref())?)? {
+        if is_table {
+            lines.resize(number - 1, String::new());
+        }
+        lines.push(line);
+    }
+    Ok(lines.join("\n"))
 }
 
 /// Replaces the file of an issuer's secret by its text, because the cluster stores no paths. The node explains what is
@@ -138,6 +145,10 @@ fn with_secrets(table: String) -> Result<String, String> {
         let Some(Value::String(path)) = keys.remove(&file_key) else {
             continue;
         };
+        // The path is not shown, because it may be the secret itself.
+        std::fs::metadata(&path).map_err(|error| {
+            format!("{file_key}: failed to read the file: {error}; give a path here, or the secret itself as {key}")
+        })?;
         let bytes = secret::read(path.as_ref()).map_err(|why| format!("{file_key}: {why}"))?;
         // An issuer may sign with all bytes of a shared secret, so only a client's secret is decoded.
         let text = String::from_utf8(match key {
@@ -250,8 +261,10 @@ mod tests {
         for (table, why) in [
             ("secret_file = 'PATH/none.txt'", "secret_file: failed to read"),
             ("secret_file = 'PATH'\nsecret = 'pear'", "either"),
+            ("client_secret_file = 'pear'", "itself as client_secret"),
         ] {
-            assert!(parsed(table).unwrap_err().contains(why), "{table}");
+            let refusal = parsed(table).unwrap_err();
+            assert!(refusal.contains(why) && !refusal.contains("pear"), "{table}");
         }
     }
 }

@@ -37,7 +37,11 @@ impl Failure {
     pub fn reason(&self) -> &'static str {
         match self {
             Self::Send(SendError::Forbidden) => "forbidden",
-            Self::Send(_) => "unreachable",
+            // A proxy gives these statuses when the server behind it is down.
+            Self::Send(_)
+            | Self::Status(StatusCode::BAD_GATEWAY | StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT) => {
+                "unreachable"
+            }
             Self::Status(StatusCode::UNAUTHORIZED) => "credentials",
             Self::Status(_) | Self::Malformed => "answer",
         }

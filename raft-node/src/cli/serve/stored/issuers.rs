@@ -208,8 +208,13 @@ fn read(text: &str) -> Result<Keys, String> {
         let parsed = serde_json::from_str(text);
         return parsed.map_err(|error| format!("the JSON is invalid at line {}", error.line()));
     }
-    let table: toml::Table = text.parse().map_err(|_| {
-        "expected the keys of an [[issuer]] table as TOML or JSON; to read them from a file, write @FILE".to_owned()
+    let table = text.parse::<toml::Table>().map_err(|error| match error.span() {
+        // Any other text is more likely the name of a file.
+        Some(span) if text.trim().contains(['=', '[', '"', '\n']) => {
+            let line = text.bytes().take(span.start).filter(|byte| *byte == b'\n').count() + 1;
+            format!("the TOML is invalid at line {line}")
+        }
+        _ => "expected the keys of an [[issuer]] table as TOML or JSON; to read them from a file, write @FILE".into(),
     })?;
     match table.get("issuer").and_then(toml::Value::as_array).map(Vec::as_slice) {
         None => Ok(of_toml(&table.into())),

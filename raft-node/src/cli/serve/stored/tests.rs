@@ -118,6 +118,7 @@ fn a_wrong_setting_is_refused_with_its_cause() {
         ),
         ("issuer.a.issuer=a issuer.a.audiences=b", "unknown field"),
         ("issuer.a=plum", "TOML or JSON"),
+        ("issuer.a=issuer='a'\n\nsecret=plum", "invalid at line 3"),
         ("issuer.a/b={}", "letters, digits"),
         ("issuer.a", "no such issuer"),
         ("public-url=https://*.test", "wildcards"),
