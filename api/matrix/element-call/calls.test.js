@@ -215,6 +215,13 @@ test("doctor reports a wrong secret, and nobody gets a token meanwhile", async (
   await eventually(async () => !(await findings()).includes("LiveKit"), "the end of the finding");
 });
 
+test("doctor reports on a new value of the setting at once", async () => {
+  await quorate("setting", "set", `livekit=${livekit.setting.replace(SECRET, SECRET.toUpperCase())}`);
+  assert.match(await findings(), /the LiveKit server refuses/);
+  await quorate("setting", "set", `livekit="${livekit.setting}"`);
+  assert.doesNotMatch(await findings(), /LiveKit/);
+});
+
 test("a new leader removes a banned user, also when they return with their token", async () => {
   const room = await newRoom("matrix", ada, ben);
   const claims = await ben.joinCall(room);

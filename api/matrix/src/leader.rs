@@ -95,7 +95,11 @@ impl Tasks {
                 })
             });
         }
-        let Some(leader) = &self.leader else { return Ok(()) };
+        let Some(leader) = &self.leader else {
+            // Without Matrix, nobody calls the LiveKit server, so `quorate doctor` must not wait for that.
+            app.service.metrics.livekit_untried.set(0);
+            return Ok(());
+        };
         (self.calls).get_or_insert_with(|| AbortOnDropHandle::new(tokio::spawn(removal::run(Arc::clone(leader)))));
         let question = ReadMatrix::new(false, |state| Ok((state.has_pushers()?, state.position)));
         let (has_pushers, position) = query_at_least(replica, question, Level::Local, None).await?;

@@ -34,6 +34,9 @@ pub struct Metrics {
     matrix_losses: IntCounterVec,
     logins: GaugeVec,
     livekit: GaugeVec,
+    /// The changes of the setting `livekit` that this node has not tried yet.
+    #[doc(hidden)]
+    pub livekit_untried: IntGauge,
     renewals: GaugeVec,
     renewal_results: IntCounterVec,
 }
@@ -158,11 +161,15 @@ impl Metrics {
             matrix_losses: matrix_losses.expect("the names are valid"),
             logins: logins.expect("the names are valid"),
             livekit: livekit.expect("the names are valid"),
+            livekit_untried: gauge(
+                "quorate_livekit_untried_changes",
+                "Changes of the setting livekit that this node has not tried yet. Only the leader tries them.",
+            ),
             renewals: renewals.expect("the names are valid"),
             renewal_results: renewal_results.expect("the names are valid"),
             registry,
         };
-        let collectors: [Box<dyn prometheus::core::Collector>; 19] = [
+        let collectors: [Box<dyn prometheus::core::Collector>; 20] = [
             Box::new(metrics.requests.clone()),
             Box::new(metrics.seconds.clone()),
             Box::new(metrics.in_flight.clone()),
@@ -180,6 +187,7 @@ impl Metrics {
             Box::new(metrics.matrix_losses.clone()),
             Box::new(metrics.logins.clone()),
             Box::new(metrics.livekit.clone()),
+            Box::new(metrics.livekit_untried.clone()),
             Box::new(metrics.renewals.clone()),
             Box::new(metrics.renewal_results.clone()),
         ];

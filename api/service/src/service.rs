@@ -194,6 +194,9 @@ impl Service {
         self.push.change_contact(accounts.push_contact.clone());
         let settings = Settings::new(limits, accounts, options, issuers);
         self.settings.store(Arc::new(settings));
+        if before.livekit != options.livekit {
+            self.metrics.livekit_untried.inc();
+        }
     }
 
     /// Completes when this node has been unready for so long that a stream should move to another node.

@@ -46,11 +46,15 @@ pub(crate) async fn run(leader: Arc<Leader>) {
     };
     let media = async {
         let mut health = Health(&leader, None);
+        let untried = &leader.service.metrics.livekit_untried;
         loop {
+            // A change during this round is left for the next one.
+            let changes = untried.get();
             health.note(match super::server(&leader.service) {
                 Some(server) => close_connections(&leader, &server).await.err(),
                 None => None,
             });
+            untried.sub(changes);
             sleep(MEDIA_INTERVAL).await;
         }
     };

@@ -1,13 +1,42 @@
 //! Reports a LiveKit server that does not obey the leader.
 
-use super::Examination;
+use std::time::Duration;
+
+use quorate_client::Client;
+
 use super::rules::Findings;
+use super::{Examination, Metrics, Node};
+
+/// The leader ends its round with the old value, pauses, and tries the new one. After this time, nothing is reported.
+const WAIT_MAX: Duration = Duration::from_secs(15);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+fn is_untried(node: &Node) -> bool {
+    node.metrics.value("quorate_livekit_untried_changes") > Some(0.0)
+}
+
+/// Reads the leader's metrics again until it has tried the present value of the setting.
+pub(super) async fn wait_for_leader(client: &Client, examination: &mut Examination) {
+    let id = examination.cluster.leader;
+    let Some(leader) = examination.nodes.iter_mut().find(|node| Some(node.id) == id) else {
+        return;
+    };
+    let tried = async {
+        while is_untried(leader) {
+            tokio::time::sleep(POLL_INTERVAL).await;
+            let Ok(text) = client.metrics_of(leader.id).await else {
+                return;
+            };
+            leader.metrics = Metrics::parse(&text);
+        }
+    };
+    tokio::time::timeout(WAIT_MAX, tried).await.unwrap_or_default();
+}
 
 pub(super) fn check_livekit(Examination { nodes, .. }: &Examination, found: &mut Findings) {
-    for sample in nodes
-        .iter()
-        .flat_map(|node| node.metrics.all("quorate_livekit_failing"))
-    {
+    // The failure of an earlier value says nothing about the present one.
+    let current = nodes.iter().filter(|node| !is_untried(node));
+    for sample in current.flat_map(|node| node.metrics.all("quorate_livekit_failing")) {
         let (cause, advice) = match sample.label("reason") {
             "forbidden" => (
                 "has a private address",

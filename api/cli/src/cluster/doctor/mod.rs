@@ -171,6 +171,7 @@ async fn examine(client: &Client) -> Result<Examination, Failure> {
     let answers = join_all(cluster.nodes.iter().map(|node| ask(node.id))).await;
     let mut examination = Examination::new(cluster, endpoints, answers);
     examination.client_urls = client_urls::probe(client, &examination).await;
+    livekit::wait_for_leader(client, &mut examination).await;
     Ok(examination)
 }
 
