@@ -25,8 +25,8 @@ pub(super) fn check_logins(examination: &Examination, found: &mut Findings) {
         found.add(
             "login",
             format!("the latest renewal at the issuer {issuer} has failed, so Matrix apps will be signed out"),
-            "The leader's log has the cause, such as an expired client secret. Mend it within a day: an app that is \
-             signed out may delete its encryption keys.",
+            "The leader's log has the cause, such as an expired client secret. Mend it within session_ttl, and at \
+             most a day: an app that is signed out may delete its encryption keys.",
         );
     }
     for issuer in failing(

@@ -60,6 +60,10 @@ pub(super) fn token_of(service: &Service, client: &OpenIdClient, tokens: Tokens,
     let result = if token.is_some() {
         "token_given"
     } else {
+        tracing::warn!(
+            issuer = %client.name,
+            "the issuer gave no lasting refresh token, so a Matrix app will be signed out after session_ttl"
+        );
         "token_missing"
     };
     service.metrics.note_renewal(&client.name, result);
