@@ -151,6 +151,18 @@ def test_the_default_rules_decide_what_notifies_and_how(nodes, gateway, ada, bob
 
 
 @long
+def test_the_memberships_of_a_call_leave_the_first_page_of_notifications_filled(ada, bob):
+    quiet, busy = room_of(ada, bob), room_of(ada, bob)
+    send(ada, quiet, text("first"))
+    send(ada, busy, text("second"))
+    path = f"{busy.matrix}/state/org.matrix.msc3401.call.member/_{ada.id}_PHONE"
+    for number in range(110):
+        ok(ada.request("PUT", path, {"application": "m.call", "expires": 3_600_000 + number}))
+    first_page = bob.get(f"{CLIENT}/notifications")["notifications"]
+    assert [it["event"]["content"].get("body") for it in first_page[:2]] == ["second", "first"]
+
+
+@long
 def test_the_pages_of_notifications_reach_past_many_events_and_rooms(ada, bob):
     def mention(room, body):
         send(ada, room, text(body) | {"m.mentions": {"user_ids": [bob.id]}})

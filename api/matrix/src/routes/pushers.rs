@@ -20,6 +20,11 @@ const GATEWAY_PATH: &str = "/_matrix/push/v1/notify";
 /// looked at all events.
 const SEARCHED_EVENTS_MAX: usize = 50;
 const SEARCHED_ROOMS_MAX: usize = 50;
+/// If most of a room's searched events are of kinds that do not notify, as many are searched again. A page does that
+/// this often, in all rooms together.
+const FURTHER_SEARCHES_MAX: usize = 40;
+/// No default rule notifies of it, and a call makes many.
+const CALL_MEMBER: &str = "org.matrix.msc3401.call.member";
 
 #[derive(Serialize, Deserialize)]
 struct Pusher {
@@ -97,6 +102,7 @@ pub(super) async fn notifications(call: &Call<'_>) -> Reply {
         let (recipient, mut found) = (Recipient::new(state)?, Vec::new());
         let is_wanted = |actions: &Value| !only_highlights || rules::is_highlight(actions);
         let (rooms, mut end) = searched_rooms(state, before)?;
+        let mut further_searches = 0;
         for id in rooms {
             let room_id = call.room_id(id);
             let mut add = |point: Point, actions: Value, read: bool, ts: u64, event: ClientEvent| {
@@ -127,24 +133,34 @@ pub(super) async fn notifications(call: &Call<'_>) -> Reply {
                 }
             } else if let Some(room) = state.find_room(id)? {
                 let mut facts = RoomFacts::new(&room_id, room.member_counts()?.0);
-                let page = room.events(Point::START..before, true, SEARCHED_EVENTS_MAX, &|_| true)?;
-                end = end.max(page.next);
-                for event in page.events {
-                    let point = event.id.point;
-                    facts.step_back(&room, &event)?;
-                    if let Some(event) = room.announced_by(event)?
-                        && let Some(actions) = recipient.actions(&event, &mut facts)?.filter(is_wanted)
-                    {
-                        let is_read = event.id.point <= room.read_through(room.root_of(&event)?)?;
-                        add(
-                            point,
-                            actions,
-                            is_read,
-                            event.at_ms,
-                            ClientEvent::new(&room, event, Some(&room_id))?,
-                        );
+                let mut next = Some(before);
+                while let Some(until) = next {
+                    let page = room.events(Point::START..until, true, SEARCHED_EVENTS_MAX, &|_| true)?;
+                    let mut silent = 0;
+                    for event in page.events {
+                        let point = event.id.point;
+                        facts.step_back(&room, &event)?;
+                        silent += usize::from(event.kind == CALL_MEMBER || !room.may_count(&event)?);
+                        if let Some(event) = room.announced_by(event)?
+                            && let Some(actions) = recipient.actions(&event, &mut facts)?.filter(is_wanted)
+                        {
+                            let is_read = event.id.point <= room.read_through(room.root_of(&event)?)?;
+                            add(
+                                point,
+                                actions,
+                                is_read,
+                                event.at_ms,
+                                ClientEvent::new(&room, event, Some(&room_id))?,
+                            );
+                        }
                     }
+                    next = page.next;
+                    if next.is_none() || 2 * silent <= SEARCHED_EVENTS_MAX || further_searches == FURTHER_SEARCHES_MAX {
+                        break;
+                    }
+                    further_searches += 1;
                 }
+                end = end.max(next);
             }
             found.sort_by_key(|(point, _)| Reverse(*point));
             found.truncate(limit);
