@@ -80,6 +80,17 @@ def test_a_device_that_was_signed_out_leaves_nothing_behind():
 
 
 @long
+def test_leaves_of_calls_have_a_reserve(ada):
+    room = ada.matrix.create_room()
+    for _ in range(100):
+        schedule(ada, room, "later", DAY_MS)
+    leave = f"{room.matrix}/state/org.matrix.msc3401.call.member/_{ada.id}_PHONE"
+    assert put(ada, room, "no", DAY_MS).status_code == 429
+    assert [ada.request("PUT", leave, {}, **{DELAY: DAY_MS}).status_code for _ in range(17)] == [200] * 16 + [429]
+    assert len(ada.get(EVENTS)["delayed_events"]) == 116
+
+
+@long
 def test_an_erasure_removes_an_id_from_the_delayed_events_of_others(ada, bob):
     room = ada.matrix.create_room()
     ada.add(room, bob)

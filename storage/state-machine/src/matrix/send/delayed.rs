@@ -23,6 +23,9 @@ pub const DELAY_MS_MAX: u64 = 24 * 3_600_000;
 /// The number and the size of one user's delayed events. More are refused.
 pub const USER_DELAYED_MAX: usize = 100;
 const USER_BYTES_MAX: usize = 256 << 10;
+/// Only leaves of calls may go beyond those limits, by this much. So a user's other events keep them from no call.
+const LEAVES_RESERVE: usize = 16;
+const LEAVES_RESERVE_BYTES: usize = 16 << 10;
 /// A delay up to this length runs wholly in the nodes' memory.
 const SHORT_MS_MAX: u64 = 60_000;
 /// A restart of a longer delay stores this much more time, so that the restarts within that time need no write.
@@ -146,7 +149,8 @@ pub(crate) fn of_user<V: View + ?Sized>(
     user: UserId,
 ) -> Result<Vec<(at::Delayed, DelayedRow)>, Fatal> {
     let with_key = |key: &[u8], row| Ok((at::Delayed::decode(key)?, row));
-    read.map_group(&KeyGroup::of::<at::Delayed>(user), USER_DELAYED_MAX, with_key)
+    let limit = USER_DELAYED_MAX + LEAVES_RESERVE;
+    read.map_group(&KeyGroup::of::<at::Delayed>(user), limit, with_key)
 }
 
 /// Finds an event whose grant stands.
@@ -219,7 +223,7 @@ impl Rules for DelayEvent {
             service: self.service,
             epoch: context.system.epoch,
         };
-        make_space(context, user, row.to_bytes().len())?;
+        make_space(context, user, &row)?;
         quota::charge_messages(context, 1, row.event.content.len())?;
         store(context, key, &row);
         remember_transaction(context, hash, Point::START)?;
@@ -228,13 +232,18 @@ impl Rules for DelayEvent {
     }
 }
 
-/// Refuses a further event of this size if the user has too many. The events of ended sessions go first, because the
+/// Refuses a further event if the user has too many. The events of ended sessions go first, because the
 /// user can no longer cancel them.
-fn make_space<V: View>(context: &mut Context<'_, V>, user: UserId, bytes: usize) -> Result<(), Stop> {
+fn make_space<V: View>(context: &mut Context<'_, V>, user: UserId, new: &DelayedRow) -> Result<(), Stop> {
     let all = of_user(&context.read(), user)?;
     let size = |row: &DelayedRow| row.to_bytes().len();
     let mut used = (all.len(), all.iter().map(|(_, row)| size(row)).sum::<usize>());
-    let fits = |used: (usize, usize)| used.0 < USER_DELAYED_MAX && used.1 + bytes <= USER_BYTES_MAX;
+    let (count_max, bytes_max) = match is_call_leave(&new.event) {
+        true => (USER_DELAYED_MAX + LEAVES_RESERVE, USER_BYTES_MAX + LEAVES_RESERVE_BYTES),
+        false => (USER_DELAYED_MAX, USER_BYTES_MAX),
+    };
+    let bytes = size(new);
+    let fits = |used: (usize, usize)| used.0 < count_max && used.1 + bytes <= bytes_max;
     for (key, row) in &all {
         if !fits(used) && !row.stands(&context.read(), user)? {
             remove(context, *key, row);
