@@ -146,12 +146,8 @@ pub(crate) fn run() -> ExitCode {
     if let Some(Err(warning)) = node_dir.as_deref().map(create_files_for_node_in) {
         output.warn("file_owner", &warning);
     }
-    let works_alone = matches!(&cli.command, Command::Backup(backup) if backup.works_alone());
-    if !has_endpoints
-        && cli.command.calls_cluster()
-        && let Err(failure) = setup::local::fill_in(&mut cli.global, works_alone, &output)
-    {
-        return failure.report(&output);
+    if !has_endpoints && cli.command.calls_cluster() {
+        setup::local::fill_in(&mut cli.global, &output);
     }
     match execute(cli, &output) {
         Ok(()) => ExitCode::SUCCESS,

@@ -141,7 +141,5 @@ async fn a_command_says_when_it_cannot_use_the_named_configuration() {
         command.env("QUORATE_CONFIG", &file);
         let ended = cli::run(command, WAIT_LIMIT).await.unwrap();
         assert_eq!(ended.stderr.contains(name), warns, "{ended:?}");
-        // A missing file ends it even earlier.
-        assert_eq!(ended.stderr.contains("NAME=VALUE"), content.is_some(), "{ended:?}");
     }
 }

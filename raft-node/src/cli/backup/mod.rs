@@ -137,14 +137,6 @@ impl DestinationArgs {
 }
 
 impl Backup {
-    /// Returns whether the command also works on a machine that is not set up yet.
-    pub(crate) fn works_alone(&self) -> bool {
-        match self {
-            Backup::Restore(restore) => !restore.is_into_cluster(),
-            other => matches!(other, Backup::Verify(_) | Backup::List(_)),
-        }
-    }
-
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         match self {
             Backup::Schedule(schedule) => schedule.run(client, output).await,

@@ -46,10 +46,6 @@ pub(crate) struct Restore {
 }
 
 impl Restore {
-    pub(super) fn is_into_cluster(&self) -> bool {
-        self.room.is_some()
-    }
-
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         if self.room.is_none() && self.to.is_some() {
             let why = "--to names the room that --room restores: add --room, or leave --to out";

@@ -93,29 +93,23 @@ pub(super) fn config_file() -> PathBuf {
 
 /// Points a command at this machine's node, if there is one. Call it only if no endpoints were given, so that root's
 /// token goes to no other cluster.
-pub(crate) fn fill_in(global: &mut Global, works_alone: bool, output: &Output) -> Result<(), Failure> {
+pub(crate) fn fill_in(global: &mut Global, output: &Output) {
     let file = config_file();
     let node = match LocalNode::read(&file) {
         Ok(Some(node)) => node,
         Err(failure) if file.exists() && (Path::new(SYSTEM_KEYS).exists() || file.with_file_name("keys").exists()) => {
             let why = failure.text();
             let text = format!("failed to find this machine's node ({why}): run this as root, or give --endpoints");
-            output.warn("local_node", &text);
-            return Ok(());
-        }
-        // The default endpoints may be those of another cluster, such as the real one beside a trial.
-        Err(failure) if !works_alone && !file.exists() && is_misnamed(&file) => {
-            let why = failure.text();
-            let text = format!("QUORATE_CONFIG names no file ({why}): correct or unset it, or give --endpoints");
-            return Err(Failure::Usage(text));
+            return output.warn("local_node", &text);
         }
         Err(failure) if is_misnamed(&file) => {
             let (why, used) = (failure.text(), global.endpoints.join(","));
-            let text = format!("ignoring QUORATE_CONFIG ({why}): calling {used}");
-            output.warn("local_node", &text);
-            return Ok(());
+            return output.warn(
+                "local_node",
+                &format!("ignoring QUORATE_CONFIG ({why}): calling {used}"),
+            );
         }
-        _ => return Ok(()),
+        _ => return,
     };
     global.endpoints = node.endpoints();
     if !node.keys.has_foreign_certificate(&node.config) {
@@ -124,7 +118,6 @@ pub(crate) fn fill_in(global: &mut Global, works_alone: bool, output: &Output) -
     if global.token.is_none() && global.acting.is_none() {
         global.token = node.root_token();
     }
-    Ok(())
 }
 
 /// Returns whether `QUORATE_CONFIG` names this unusable file. A file without `keys_dir` need not be complete, because
