@@ -11,7 +11,7 @@ pub mod direct;
 pub mod directory;
 pub mod edits;
 pub mod files;
-mod hiding;
+pub(crate) mod hiding;
 pub mod history;
 pub mod invitations;
 #[doc(hidden)]

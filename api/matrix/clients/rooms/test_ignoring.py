@@ -5,7 +5,7 @@ from itertools import takewhile
 import pytest
 
 from devices import Device, one_time_keys
-from people import CLIENT, ROOT, User, ok
+from people import CLIENT, ROOT, SERVER, Room, User, ok
 
 from support import unique
 
@@ -85,6 +85,81 @@ def test_a_new_account_with_the_ignored_name_is_not_told_either(ada, bob):
     again = User(bob.name, ok(ROOT.request("POST", f"/v1/users/{bob.name}/sessions", {}))["token"])
     ok(again.request("POST", f"{CLIENT}/createRoom", {"invite": [ada.id]}))
     assert invitations(ada) == ([], [])
+
+
+@pytest.mark.parametrize("way", ["opened", "named", "group chat"])
+def test_a_new_direct_room_has_all_members_and_shows_after_the_ignoring(ada, bob, way):
+    others = [ada.name, User.create("cyd").name] if way == "group chat" else [ada.name]
+    request = {
+        "opened": ("PUT", f"/v1/direct/{ada.name}"),
+        "named": ("POST", "/v1/rooms", {"room": unique("room"), "kind": "direct", "members": others}),
+        "group chat": ("PUT", "/v1/direct", {"users": others}),
+    }[way]
+    ignore(ada, bob)
+    with ada.stream("/v1/stream") as events:
+        next(events)
+        made = ok(bob.request(*request))
+        room = Room(made["room"], f"!{made['id']}:{SERVER}")
+        assert bob.roles(room).keys() == {bob.name, *others}
+        bob.say(room, "Tea?")
+        ok(ada.request("PUT", "/v1/me/data/end", {"value": 1}))
+        assert room.name not in str(list(takewhile(lambda it: it[0] != "data", events)))
+        assert ada.get("/v1/rooms")["rooms"] == []
+        joined = ada.sync()["rooms"]["join"][room.id]
+        assert "Tea?" not in str(joined)
+        assert joined["unread_notifications"]["notification_count"] == 0
+        ignore(ada)
+        if way != "opened":
+            bob.say(room, "Coffee?")
+        ok(ada.request("PUT", "/v1/me/data/end", {"value": 2}))
+        assert room.name in str(list(takewhile(lambda it: it[0] != "data", events)))
+    assert [it["room"] for it in ada.get("/v1/rooms")["rooms"]] == [room.name]
+    assert ada.messages(room)[0]["text"] == "Tea?"
+
+
+def left(user, since=None):
+    return set(user.sync(since).get("rooms", {}).get("leave", {}))
+
+
+@apis
+def test_a_removal_shows_only_if_the_client_knew_the_room(ada, bob, api):
+    owner = bob.through(api)
+    joined, earlier, never, later = (owner.create_room() for _ in range(4))
+    bob.add(joined, ada)
+    ok(owner.invite(earlier, ada))
+    ignore(ada, bob)
+    since = ada.sync()["next_batch"]
+    ok(owner.invite(later, ada))
+    ok(bob.matrix.kick(later, ada))
+    for room in (joined, earlier, never):
+        ok(owner.ban(room, ada))
+    assert left(ada, since) == left(ada) == {joined.id, earlier.id}
+    since = ada.sync()["next_batch"]
+    ok(owner.unban(joined, ada))
+    ok(owner.ban(joined, ada))
+    assert left(ada, since) == set()
+
+
+def test_the_deletion_of_a_room_with_a_hidden_invitation_does_not_show(ada, bob):
+    ignore(ada, bob)
+    room, since = bob.v1.create_room(), ada.sync()["next_batch"]
+    ok(bob.v1.invite(room, ada))
+    ok(bob.request("DELETE", room.v1))
+    assert left(ada, since) == set()
+
+
+def test_typing_is_left_out(ada, bob):
+    room, cyd = ada.matrix.create_room(), User.create("cyd")
+    ada.add(room, bob, cyd)
+    ignore(ada, bob)
+    since, typists = ada.sync()["next_batch"], []
+    for user in (bob, cyd):
+        ok(user.matrix.set_typing(room, True))
+    while cyd.id not in typists:
+        answer = ada.poll(since)
+        since, events = answer["next_batch"], answer["rooms"]["join"][room.id]["ephemeral"]["events"]
+        typists += [user for it in events if it["type"] == "m.typing" for user in it["content"]["user_ids"]]
+    assert typists == [cyd.id]
 
 
 def test_calls_in_a_direct_chat_are_accepted_and_neither_show_nor_ring(ada, bob):

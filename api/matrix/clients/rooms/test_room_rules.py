@@ -1,6 +1,6 @@
 """State that has an effect: retention, nicknames and the levels for types of events."""
 
-from people import CLIENT, ok
+from people import ok
 
 DAY_MS = 86_400_000
 
@@ -54,7 +54,7 @@ def test_a_moderator_redacts_rules_but_changes_none_that_way(ada, bob):
 
 
 def test_a_blocked_stranger_cannot_write_with_the_reason_of_a_ban(ada, bob):
-    ok(ada.request("PUT", f"{CLIENT}/user/{ada.id}/account_data/m.ignored_user_list", {"ignored_users": {bob.id: {}}}))
+    ok(ada.request("PUT", f"/v1/me/blocked/{bob.name}"))
     room = bob.matrix.create_room()
     ok(bob.matrix.ban(room, ada))
     [event] = ada.sync()["rooms"]["leave"][room.id]["timeline"]["events"]

@@ -182,8 +182,11 @@ pub(super) fn build(
             }
             Membership::Invite | Membership::Knock => {}
             _ if (is_new && query.since.is_some()) || (is_complete && !own.is_forgotten && wants_left()?) => {
-                let section = size.count(reader.left()?);
-                response.rooms.leave.insert(id, section);
+                let unseen = if is_complete { Point::START } else { start };
+                if !state.is_removal_ignored(room, unseen)? {
+                    let section = size.count(reader.left()?);
+                    response.rooms.leave.insert(id, section);
+                }
             }
             _ => {}
         }

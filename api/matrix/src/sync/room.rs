@@ -393,8 +393,12 @@ pub(super) fn heroes(state: &Snapshot<'_>, room: &RoomView<'_>) -> Result<Option
 }
 
 pub(super) fn typing(state: &Snapshot<'_>, names: &[String]) -> Result<PlainEvent, Fatal> {
-    let ids = names.iter().filter_map(|name| state.user_id_of_name(name).transpose());
-    let ids: Vec<String> = ids.collect::<Result<_, _>>()?;
+    let mut ids: Vec<String> = Vec::new();
+    for name in names {
+        if !state.ignores_secretly(name)? {
+            ids.extend(state.user_id_of_name(name)?);
+        }
+    }
     PlainEvent::new("m.typing", json!({ "user_ids": ids }).to_string())
 }
 

@@ -4,6 +4,8 @@
 //! Ignoring in Matrix sets a *secret* block. It refuses nothing, because a refusal would reveal it. What the blocked user
 //! sends is stored as usual, but neither invites, rings nor notifies.
 
+use std::collections::BTreeMap;
+
 use crate::accounts::former_accounts::{self, Spared};
 use crate::accounts::retained;
 use crate::engine::prelude::*;
@@ -97,6 +99,7 @@ pub(crate) fn change<V: View>(
     is_ignoring: bool,
 ) -> Result<bool, Fatal> {
     let (mut made, mut known_count, mut has_all) = (Vec::new(), None, true);
+    let mut ignored_since = BTreeMap::new();
     for mut change @ BlockChange { other, blocked, .. } in wanted {
         let now = blocks_of(&context.read(), other, user)?;
         if now.is_empty() != blocked {
@@ -135,6 +138,7 @@ pub(crate) fn change<V: View>(
             former_accounts::remember_if_deleted(context, other)?;
         } else {
             lift(context, user, other, &now)?;
+            ignored_since.extend(secret_since(&now).map(|rev| (other, rev)));
         }
         if now.iter().any(|(_, row)| row.is_unlisted.0) {
             change.name.clear();
@@ -143,6 +147,9 @@ pub(crate) fn change<V: View>(
     }
     if !made.is_empty() && context.version >= MODERATION_TOOLS {
         context.announce(Change::Blocks(user, &made))?;
+    }
+    if !ignored_since.is_empty() {
+        context.announce(Change::IgnoringEnded(user, &ignored_since))?;
     }
     for BlockChange { name, blocked, .. } in made {
         if !name.is_empty() {
@@ -252,20 +259,35 @@ pub(crate) fn is_blocked_secretly<V: View + ?Sized>(
     sender: UserId,
     by: UserId,
 ) -> Result<bool, Fatal> {
-    let blocks = blocks_of(read, sender, by)?;
-    Ok(!blocks.is_empty() && blocks.iter().all(|(_, row)| row.is_secret.0))
+    Ok(secret_since(&blocks_of(read, sender, by)?).is_some())
 }
 
-/// Returns whether a secret block keeps `sender` from bringing the user `by` into rooms. Admins are exempt.
+/// Returns the revision of the first of these blocks, if they are all secret.
+fn secret_since(blocks: &[(at::Blocked, BlockedRow)]) -> Option<Revision> {
+    let first = blocks.iter().map(|(_, row)| row.rev).min();
+    first.filter(|_| blocks.iter().all(|(_, row)| row.is_secret.0))
+}
+
+/// Returns the revision since which [`hides_rooms_of`] holds.
+pub(crate) fn hides_rooms_since<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    sender: UserId,
+    by: UserId,
+) -> Result<Option<Revision>, Fatal> {
+    let Some(since) = secret_since(&blocks_of(read, sender, by)?) else {
+        return Ok(None);
+    };
+    let account = read.row(at::User { user: sender })?;
+    Ok(account.is_none_or(|it| it.role.0 != UserRole::Admin).then_some(since))
+}
+
+/// Returns whether a secret block hides the rooms and invitations of `sender` from the user `by`. Admins are exempt.
 pub(crate) fn hides_rooms_of<V: View + ?Sized>(
     read: &Reader<'_, V>,
     sender: UserId,
     by: UserId,
 ) -> Result<bool, Fatal> {
-    Ok(is_blocked_secretly(read, sender, by)?
-        && read
-            .row(at::User { user: sender })?
-            .is_none_or(|account| account.role.0 != UserRole::Admin))
+    Ok(hides_rooms_since(read, sender, by)?.is_some())
 }
 
 /// Returns whether the user has blocked anybody.
@@ -273,13 +295,17 @@ pub(crate) fn has_any<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> R
     Ok(read.first(&KeyGroup::of::<at::Blocked>(user))?.is_some())
 }
 
-/// Returns whether the user `by` has blocked the caller by ignoring them in Matrix. Admins are exempt.
+/// Returns whether the user `by` has openly blocked the caller by ignoring them in Matrix. Admins are exempt.
 pub(crate) fn is_ignored<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &AuthenticatedCaller,
     by: UserId,
 ) -> Result<bool, Fatal> {
-    Ok(!who.is_admin() && blocks_of(read, who.id, by)?.iter().any(|(_, row)| row.is_ignoring.0))
+    if who.is_admin() {
+        return Ok(false);
+    }
+    let blocks = blocks_of(read, who.id, by)?;
+    Ok(secret_since(&blocks).is_none() && blocks.iter().any(|(_, row)| row.is_ignoring.0))
 }
 
 /// Returns the ids under which a block of the user may be stored. For most users there is none.

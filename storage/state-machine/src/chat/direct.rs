@@ -32,8 +32,8 @@ pub struct DirectRow {
 /// Returns the direct room of the caller and another user, and creates it if there is none. If the caller has
 /// hidden it, it is shown again.
 ///
-/// A caller whom the other user ignores in Matrix gets a new room without that user. Released programs expect a refusal
-/// only for a block of `/v1`.
+/// A new room begins hidden for a user who ignores the caller in Matrix. If the ignoring is from before cluster version
+/// 7, the room lacks that user. Released programs expect a refusal only for a block of `/v1`.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct OpenDirect {
     pub user: String,

@@ -3,6 +3,10 @@
 //! The room keeps its members, and the member who hid it may still read it. It is only left out of that member's lists
 //! and feed, until a new message arrives or the member opens it again. A member who wants no more messages also blocks
 //! the sender.
+//!
+//! A new direct room begins hidden for a member who secretly ignores its creator.
+
+use std::collections::BTreeMap;
 
 use crate::accounts::blocks;
 use crate::chat::receipts::ReadState;
@@ -71,5 +75,30 @@ pub(super) fn show_to_all<V: View>(
     }
     context.put_invisible(at::RoomName { name: room_name }, &RoomNameRow { has_hidden, ..found });
     context.next_revision();
+    Ok(())
+}
+
+/// Shows the direct room of `user` with each of these users, if it began hidden after the given revision.
+///
+/// Group chats and named rooms show with their next message. Finding them would read all of the user's rooms.
+pub(crate) fn show_after_ignoring<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    ignored_since: &BTreeMap<UserId, Revision>,
+) -> Result<(), Fatal> {
+    for (&other, &since) in ignored_since {
+        let (read, one, two) = (context.read(), user.min(other), user.max(other));
+        // Showing a room changes `joined_rev`. So a room that the user has hidden again stays hidden.
+        if let Some(direct) = read.row(at::Direct { one, two })?
+            && let Some(row) = read.row(at::Room { room: direct.room })?
+            && let Some(found) = read.room_named(&row.name)?
+            && (found.room == direct.room && row.created_by == other && found.created_rev >= since)
+            && let Some(user_name) = read.name_of(user)?
+            && let Some(member) = read.member_named(found.room, &user_name)?
+            && member.joined_rev.0 == found.created_rev
+        {
+            set_hidden(context, &row.name, &user_name, false)?;
+        }
+    }
     Ok(())
 }

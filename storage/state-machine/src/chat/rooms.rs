@@ -351,12 +351,12 @@ fn create<V: View>(
         true => Vec::new(),
         false => members.split_off(1),
     };
-    // Those who ignore the caller are only invited. A direct room has no invitations.
-    if !blocks::ever_blocked_ids(&context.read(), context.caller.id)?.is_empty() {
+    // Those who ignore the caller are only invited. A direct room begins hidden for them instead.
+    if kind != RoomKind::Direct && !blocks::ever_blocked_ids(&context.read(), context.caller.id)?.is_empty() {
         for member in std::mem::take(&mut members) {
             if !blocks::hides_rooms_of(&context.read(), context.caller.id, member.1)? {
                 members.push(member);
-            } else if kind != RoomKind::Direct {
+            } else {
                 invited.push(member);
             }
         }
@@ -429,6 +429,12 @@ fn insert_with_id<V: View>(
             context.announce(Change::BeforeMemberRead((room, name.as_str()), *user))?;
         }
     }
+    let mut hidden_from = BTreeSet::new();
+    if kind == RoomKind::Direct && !blocks::ever_blocked_ids(&context.read(), context.caller.id)?.is_empty() {
+        for (_, user, _) in members {
+            hidden_from.extend(blocks::hides_rooms_of(&context.read(), context.caller.id, *user)?.then_some(*user));
+        }
+    }
     let row = RoomRow {
         name,
         kind,
@@ -471,7 +477,7 @@ fn insert_with_id<V: View>(
             kind,
             created_rev: context.rev,
             has_bans: Since(false),
-            has_hidden: Since(false),
+            has_hidden: Since(!hidden_from.is_empty()),
             posting: Since::default(),
             join: Since(None),
             is_matrix: Since(false),
@@ -487,16 +493,20 @@ fn insert_with_id<V: View>(
     authors::record(context, room, None, &row)?;
     context.put(at::RoomTail { room }, &tail);
     for (user_name, user, role) in members {
-        let member = members::new_member_row(context, *user, *role, &tail);
+        let is_hidden = Since(hidden_from.contains(user));
+        let mut member = members::new_member_row(context, *user, *role, &tail);
+        member.is_hidden = is_hidden;
         context.put(at::Member { room, user: user_name }, &member);
         context.put(
             at::UserRoom {
                 user: *user,
                 room: &row.name,
             },
-            &UserRoomRow::new(room),
+            &UserRoomRow { room, is_hidden },
         );
-        context.touch(Touched::Joined { room, user: *user });
+        if !is_hidden.0 {
+            context.touch(Touched::Joined { room, user: *user });
+        }
     }
     context.emit_and_record(room, EventBody::Room)?;
     let ids: Vec<UserId> = members.iter().map(|(_, user, _)| *user).collect();

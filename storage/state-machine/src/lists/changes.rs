@@ -3,6 +3,8 @@
 //! A change is followed at once, in the command's revision. A new one does not compile until [`mirror::follow`] says what
 //! Matrix clients see of it.
 
+use std::collections::BTreeMap;
+
 use crate::access::history::MatrixMemberRow;
 use crate::access::room_state::TimelineRow;
 use crate::accounts::blocks::BlockChange;
@@ -13,7 +15,7 @@ use crate::bus::consumers::bots;
 use crate::bus::{eviction, hooks};
 use crate::chat::invite_links::{arrival, redeem};
 use crate::chat::rooms::{closing, issued};
-use crate::chat::{files, invitations, members, push};
+use crate::chat::{files, hiding, invitations, members, push};
 use crate::deletion::steps;
 use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
@@ -34,6 +36,8 @@ pub(crate) enum Change<'a> {
     BotEnded(UserId),
     /// The user has blocked or unblocked others.
     Blocks(UserId, &'a [BlockChange]),
+    /// The user has ended secret blocks of these users. Each began in the given revision.
+    IgnoringEnded(UserId, &'a BTreeMap<UserId, Revision>),
     /// The user is suspended from now on, or is no longer.
     SuspensionChanged(UserId, bool),
     /// The sessions of a deleted user have ended.
@@ -104,6 +108,7 @@ impl Change<'_> {
             Self::UserCreated(_)
                 | Self::BotEnded(_)
                 | Self::Blocks(..)
+                | Self::IgnoringEnded(..)
                 | Self::SuspensionChanged(..)
                 | Self::UserDeleted(_)
                 | Self::UserErased(_)
@@ -153,6 +158,7 @@ impl<V: View> Context<'_, V> {
         match change {
             Change::BotEnded(user) => bots::delete_group(self, user)?,
             Change::Blocks(user, changes) => invitations::follow_blocks(self, user, changes)?,
+            Change::IgnoringEnded(user, since) => hiding::show_after_ignoring(self, user, since)?,
             Change::SuspensionChanged(user, is_suspended) => hooks::set_suspended(self, user, is_suspended)?,
             Change::SessionEnded(key, ..) => push::remove_of_session(self, key.user, key.began)?,
             Change::DeletedMemberBanned(room, user) => undo::members::cancel_return(self, room, user)?,

@@ -93,6 +93,8 @@ pub(crate) fn follow<V: View>(context: &mut Context<'_, V>, change: Change<'_>) 
         Change::DeletedMemberBanned(..) => Ok(()),
         Change::MembersReturned => enable::continue_backfill(context),
         Change::Blocks(user, changes) => ignoring::follow_blocks(context, user, changes),
+        // Matrix clients list hidden rooms too.
+        Change::IgnoringEnded(..) => Ok(()),
         Change::BotEnded(_) | Change::SuspensionChanged(..) | Change::BeforeMemberRead(..) => Ok(()),
     }
 }

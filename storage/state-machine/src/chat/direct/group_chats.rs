@@ -126,19 +126,8 @@ impl Rules for OpenGroupChat {
         if found.is_none() {
             // A guest would introduce people to each other.
             Restriction::Guest.unless(!caller.is_guest)?;
-            let mut users = Vec::new();
             for other in others.values() {
                 blocks::check(&read, &caller, other)?;
-                if !blocks::hides_rooms_of(&read, caller.id, other.id)? {
-                    users.push(other.name.clone());
-                }
-            }
-            // Those who ignore the caller are left out. If all do, the caller gets a room without them.
-            if users.len() < others.len() {
-                if users.is_empty() {
-                    users.extend(others.into_values().next().map(|other| other.name));
-                }
-                return Self { users }.apply(context);
             }
         }
         context.check_conditions(found.as_ref().map(|room| room.rev))?;

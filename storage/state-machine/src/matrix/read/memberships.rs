@@ -4,11 +4,14 @@ use super::{RoomView, Snapshot};
 use crate::access::event_ids::Point;
 use crate::access::history::Membership;
 use crate::access::room_state::parse;
+use crate::accounts::blocks;
 use crate::engine::prelude::*;
 use crate::engine::version::STAYS;
 
 /// The maximum number of the caller's member events that a view reads. The membership before them is not known.
 const EVENTS_MAX: usize = 500;
+/// After this many member events from ignored users, a removal is shown only if the caller has ever been a member.
+const IGNORED_EVENTS_MAX: usize = 32;
 
 pub(super) struct MembershipSince {
     since: Point,
@@ -21,6 +24,50 @@ impl Snapshot<'_> {
     #[doc(hidden)]
     pub fn tokens_may_list_members(&self) -> Result<bool, Fatal> {
         Ok(self.read.version()? >= STAYS)
+    }
+
+    /// Returns whether the caller's removal from the room is no news to a client that has the events before `start`.
+    /// That is so if it knows of no membership, and all later member events are from users whom the caller ignores.
+    #[doc(hidden)]
+    pub fn is_removal_ignored(&self, room: RoomId, start: Point) -> Result<bool, Fatal> {
+        let (read, me) = (&self.read, self.who.id);
+        if !blocks::has_any(read, me)? {
+            return Ok(false);
+        }
+        let Some(own) = self.member_row(room)? else {
+            return Ok(false);
+        };
+        let mut next = Some(own.event);
+        for _ in 0..IGNORED_EVENTS_MAX {
+            let Some(point) = next else { return Ok(true) };
+            let Some(row) = read.unrestricted().row(at::Timeline { room, point })? else {
+                return Ok(false);
+            };
+            let content = parse(row.inline_content());
+            match content["membership"].as_str() {
+                Some("leave" | "ban") if point < start => return Ok(true),
+                Some("leave" | "ban" | "invite") => {}
+                _ => return Ok(false),
+            }
+            // The client may show an invitation from before the ignoring.
+            if blocks::hides_rooms_since(read, row.sender, me)?.is_none_or(|since| point < Point::after(since)) {
+                return Ok(false);
+            }
+            next = row.previous;
+        }
+        Ok(own.stay.is_none())
+    }
+
+    /// Returns whether the caller ignores the named user, and has not openly blocked them.
+    #[doc(hidden)]
+    pub fn ignores_secretly(&self, name: &str) -> Result<bool, Fatal> {
+        if !blocks::has_any(&self.read, self.who.id)? {
+            return Ok(false);
+        }
+        let user = self.read.active_user(name)?;
+        user.map_or(Ok(false), |it| {
+            blocks::is_blocked_secretly(&self.read, it.id, self.who.id)
+        })
     }
 }
 
