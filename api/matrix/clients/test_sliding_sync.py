@@ -308,6 +308,18 @@ def test_ignoring_a_user_hides_their_invitation_until_it_ends(ada, bob):
         assert connection.sync()["rooms"] == {}
 
 
+def test_a_ban_by_an_ignored_user_shows_only_for_a_room_that_the_client_knew(ada, bob):
+    joined, never = ada.matrix.create_room(), ada.matrix.create_room()
+    ada.add(joined, bob)
+    path = f"{CLIENT}/user/{bob.id}/account_data/m.ignored_user_list"
+    ok(bob.request("PUT", path, {"ignored_users": {ada.id: {}}}))
+    connection = Connection(bob, lists={"all": window(2)})
+    connection.sync()
+    for room in (never, joined):
+        ok(ada.matrix.ban(room, bob))
+    assert connection.sync()["rooms"].keys() == {joined.id}
+
+
 def test_a_users_own_join_is_held_back_so_that_its_answer_arrives_first(ada, bob):
     room, connection = ada.matrix.create_room(), Connection(bob, lists={"all": window(1)})
     connection.sync()

@@ -205,7 +205,7 @@ impl Builder<'_> {
             response.has_own_join |= own.joined >= start;
             has_new_direct_room |= own.is_direct && own.joined >= start;
             let is_gone = matches!(own.membership, Membership::Leave | Membership::Ban) && Some(own.event) >= start;
-            if is_gone && request.wants_rooms() {
+            if is_gone && request.wants_rooms() && !state.is_removal_ignored(room, start.unwrap_or(Point::START))? {
                 let id = ids::room_id(room, self.server_name);
                 response.rooms.insert(id, Room::left(state, room, &own)?);
             }
