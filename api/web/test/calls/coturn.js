@@ -2,7 +2,7 @@
 
 import { createHash, createHmac, randomBytes } from "node:crypto";
 import { createSocket } from "node:dgram";
-import { once } from "node:events";
+import { on, once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { connect, isIPv4 } from "node:net";
 import { tmpdir } from "node:os";
@@ -45,6 +45,32 @@ export async function startCoturn(t, port, configuration, args = []) {
 const [ALLOCATE, CREATE_PERMISSION] = [3, 8];
 const [USERNAME, INTEGRITY, ERROR, PEER, REALM, NONCE, FAMILY, TRANSPORT] = [6, 8, 9, 0x12, 0x14, 0x15, 0x17, 0x19];
 export const [UDP, TCP] = [17, 6];
+const RETRANSMISSION_MS = 500;
+const withinLimit = () => ({ signal: globalThis.AbortSignal.timeout(30_000) });
+
+async function overTcp(socket, message) {
+  const answered = once(socket, "data", withinLimit());
+  socket.write(message);
+  return (await answered)[0];
+}
+
+/** A STUN client must retransmit over UDP (RFC 8489, 6.2.1). A coturn that has just started loses some datagrams. */
+async function overUdp(socket, port, message) {
+  const transactionOf = (bytes) => bytes.subarray(8, 20);
+  const answers = on(socket, "message", withinLimit());
+  const send = () => socket.send(message, port, "127.0.0.1");
+  const timer = globalThis.setInterval(send, RETRANSMISSION_MS);
+  try {
+    send();
+    for await (const [answer] of answers) {
+      if (transactionOf(answer).equals(transactionOf(message))) {
+        return answer;
+      }
+    }
+  } finally {
+    globalThis.clearInterval(timer);
+  }
+}
 
 /** Allocates a relay. Returns coturn's error code, or 0, and a function that returns the same for a permission. */
 export async function allocate(t, port, { username, credential }, { family = 4, transport = UDP } = {}) {
@@ -53,7 +79,7 @@ export async function allocate(t, port, { username, credential }, { family = 4, 
   // Killing coturn resets the connection. An error during a request still rejects that request.
   socket.on("error", () => undefined);
   t.after(() => (transport === TCP ? socket.destroy() : socket.close()));
-  const send = (message) => (transport === TCP ? socket.write(message) : socket.send(message, port, "127.0.0.1"));
+  const exchange = (message) => (transport === TCP ? overTcp(socket, message) : overUdp(socket, port, message));
   const challenge = [];
   const request = async (method, attributesOf) => {
     const header = Buffer.concat([Buffer.from([0, method, 0, 0, 0x21, 0x12, 0xa4, 0x42]), randomBytes(12)]);
@@ -63,11 +89,7 @@ export async function allocate(t, port, { username, credential }, { family = 4, 
       const key = createHash("md5").update(`${username}:${challenge[1][1]}:${credential}`).digest();
       message = Buffer.concat([message, encode([INTEGRITY, createHmac("sha1", key).update(message).digest()])]);
     }
-    const answered = once(socket, transport === TCP ? "data" : "message", {
-      signal: globalThis.AbortSignal.timeout(30_000),
-    });
-    send(message);
-    const answer = decode((await answered)[0]);
+    const answer = decode(await exchange(message));
     const error = answer.get(ERROR);
     if (challenge.length === 0) {
       challenge.push([USERNAME, username], [REALM, answer.get(REALM)], [NONCE, answer.get(NONCE)]);
