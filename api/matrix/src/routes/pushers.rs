@@ -2,7 +2,8 @@
 
 use std::cmp::Reverse;
 
-use quorate_state_machine::matrix::{EditPusher, Membership, Point, Snapshot};
+use quorate_state_machine::matrix::kinds::CALL_MEMBER;
+use quorate_state_machine::matrix::{EditPusher, Event, Membership, OwnMembership, Point, RoomView, Snapshot};
 use quorate_state_machine::{Fatal, RoomId};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -23,8 +24,6 @@ const SEARCHED_ROOMS_MAX: usize = 50;
 /// If most of a room's searched events are of kinds that do not notify, as many are searched again. A page does that
 /// this often, in all rooms together.
 const FURTHER_SEARCHES_MAX: usize = 40;
-/// No default rule notifies of it, and a call makes many.
-const CALL_MEMBER: &str = "org.matrix.msc3401.call.member";
 
 #[derive(Serialize, Deserialize)]
 struct Pusher {
@@ -78,15 +77,6 @@ pub(super) async fn set(call: &Call<'_>) -> Reply {
 /// Lists the recent events that notify the caller, the newest first.
 pub(super) async fn notifications(call: &Call<'_>) -> Reply {
     #[derive(Serialize)]
-    struct Notification {
-        actions: Value,
-        event: ClientEvent,
-        read: bool,
-        room_id: String,
-        ts: u64,
-        profile_tag: &'static str,
-    }
-    #[derive(Serialize)]
     struct Body {
         notifications: Vec<Notification>,
         #[serde(skip_serializing_if = "Option::is_none")]
@@ -99,79 +89,121 @@ pub(super) async fn notifications(call: &Call<'_>) -> Reply {
         .clamp(1, SEARCHED_EVENTS_MAX.min(call.events_max));
     let only_highlights = call.param("only") == Some("highlight");
     let read = call.read(true, |state| {
-        let (recipient, mut found) = (Recipient::new(state)?, Vec::new());
-        let is_wanted = |actions: &Value| !only_highlights || rules::is_highlight(actions);
+        let mut search = Search {
+            recipient: Recipient::new(state)?,
+            before,
+            only_highlights,
+            further_searches: 0,
+            found: Vec::new(),
+        };
         let (rooms, mut end) = searched_rooms(state, before)?;
-        let mut further_searches = 0;
         for id in rooms {
             let room_id = call.room_id(id);
-            let mut add = |point: Point, actions: Value, read: bool, ts: u64, event: ClientEvent| {
-                let (room_id, profile_tag) = (room_id.clone(), "");
-                found.push((
-                    point,
-                    Notification {
-                        actions,
-                        event,
-                        read,
-                        room_id,
-                        ts,
-                        profile_tag,
-                    },
-                ));
-            };
             if let Some(own) = state.membership(id)?.filter(|own| own.membership == Membership::Invite) {
-                let event = state.own_member_event(id, &own)?;
-                let actions = recipient.actions(&event, &mut RoomFacts::new(&room_id, 0))?;
-                if let Some(actions) = actions.filter(|actions| own.event < before && is_wanted(actions)) {
-                    add(
-                        own.event,
-                        actions,
-                        false,
-                        event.at_ms,
-                        ClientEvent::own_member(event, Some(&room_id))?,
-                    );
-                }
+                search.invitation(state, id, &own, &room_id)?;
             } else if let Some(room) = state.find_room(id)? {
-                let mut facts = RoomFacts::new(&room_id, room.member_counts()?.0);
-                let mut next = Some(before);
-                while let Some(until) = next {
-                    let page = room.events(Point::START..until, true, SEARCHED_EVENTS_MAX, &|_| true)?;
-                    let mut silent = 0;
-                    for event in page.events {
-                        let point = event.id.point;
-                        facts.step_back(&room, &event)?;
-                        silent += usize::from(event.kind == CALL_MEMBER || !room.may_count(&event)?);
-                        if let Some(event) = room.announced_by(event)?
-                            && let Some(actions) = recipient.actions(&event, &mut facts)?.filter(is_wanted)
-                        {
-                            let is_read = event.id.point <= room.read_through(room.root_of(&event)?)?;
-                            add(
-                                point,
-                                actions,
-                                is_read,
-                                event.at_ms,
-                                ClientEvent::new(&room, event, Some(&room_id))?,
-                            );
-                        }
-                    }
-                    next = page.next;
-                    if next.is_none() || 2 * silent <= SEARCHED_EVENTS_MAX || further_searches == FURTHER_SEARCHES_MAX {
-                        break;
-                    }
-                    further_searches += 1;
-                }
-                end = end.max(next);
+                end = end.max(search.room(&room, &room_id)?);
             }
-            found.sort_by_key(|(point, _)| Reverse(*point));
-            found.truncate(limit);
+            search.found.sort_by_key(|it| Reverse(it.point));
+            search.found.truncate(limit);
         }
-        found.retain(|(point, _)| end <= Some(*point));
+        search.found.retain(|it| end <= Some(it.point));
         Ok(Body {
-            next_token: found.get(limit - 1).map(|(point, _)| *point).or(end).map(PageToken),
-            notifications: found.into_iter().map(|(_, notification)| notification).collect(),
+            next_token: search.found.get(limit - 1).map(|it| it.point).or(end).map(PageToken),
+            notifications: search.found,
         })
     });
     reply(read.await?)
+}
+
+#[derive(Serialize)]
+struct Notification {
+    #[serde(skip)]
+    point: Point,
+    actions: Value,
+    event: ClientEvent,
+    read: bool,
+    room_id: String,
+    ts: u64,
+    profile_tag: &'static str,
+}
+
+/// The search for one page of notifications.
+struct Search<'a> {
+    recipient: Recipient<'a>,
+    before: Point,
+    only_highlights: bool,
+    further_searches: usize,
+    found: Vec<Notification>,
+}
+
+impl Search<'_> {
+    fn invitation(
+        &mut self,
+        state: &Snapshot<'_>,
+        id: RoomId,
+        own: &OwnMembership,
+        room_id: &str,
+    ) -> Result<(), Fatal> {
+        let event = state.own_member_event(id, own)?;
+        let actions = self.recipient.actions(&event, &mut RoomFacts::new(room_id, 0))?;
+        if let Some(actions) = actions.filter(|actions| own.event < self.before && self.is_wanted(actions)) {
+            self.found.push(Notification {
+                point: own.event,
+                actions,
+                read: false,
+                ts: event.at_ms,
+                event: ClientEvent::own_member(event, Some(room_id))?,
+                room_id: room_id.to_owned(),
+                profile_tag: "",
+            });
+        }
+        Ok(())
+    }
+
+    /// Searches a room's newest events. If it has older ones, returns the point at which the search has stopped.
+    fn room(&mut self, room: &RoomView<'_>, room_id: &str) -> Result<Option<Point>, Fatal> {
+        let (mut facts, mut until) = (RoomFacts::new(room_id, room.member_counts()?.0), self.before);
+        loop {
+            let page = room.events(Point::START..until, true, SEARCHED_EVENTS_MAX, &|_| true)?;
+            let mut silent = 0;
+            for event in page.events {
+                facts.step_back(room, &event)?;
+                // No default rule notifies of the members of a call, and a call makes many such events.
+                silent += usize::from(event.kind == CALL_MEMBER || !room.may_count(&event)?);
+                self.event(room, room_id, event, &mut facts)?;
+            }
+            let goes_on = 2 * silent > SEARCHED_EVENTS_MAX && self.further_searches < FURTHER_SEARCHES_MAX;
+            match page.next {
+                Some(next) if goes_on => until = next,
+                next => return Ok(next),
+            }
+            self.further_searches += 1;
+        }
+    }
+
+    fn event(&mut self, room: &RoomView<'_>, room_id: &str, event: Event, facts: &mut RoomFacts) -> Result<(), Fatal> {
+        let point = event.id.point;
+        if let Some(event) = room.announced_by(event)?
+            && let Some(actions) = self.recipient.actions(&event, facts)?
+            && self.is_wanted(&actions)
+        {
+            self.found.push(Notification {
+                point,
+                actions,
+                read: event.id.point <= room.read_through(room.root_of(&event)?)?,
+                ts: event.at_ms,
+                event: ClientEvent::new(room, event, Some(room_id))?,
+                room_id: room_id.to_owned(),
+                profile_tag: "",
+            });
+        }
+        Ok(())
+    }
+
+    fn is_wanted(&self, actions: &Value) -> bool {
+        !self.only_highlights || rules::is_highlight(actions)
+    }
 }
 
 /// Returns the rooms with the newest events before `before`. If there are more rooms, also returns a point from which
