@@ -74,7 +74,7 @@ impl Queue {
     }
 
     async fn read_if_changed(&mut self, service: &Service) -> Result<Option<Vec<DelayTimer>>, PushError> {
-        let (wall_ms, mut all, mut after) = (wall_ms(service), Vec::new(), None);
+        let (wall_ms, mut all, mut after) = (service.replica.now_ms(), Vec::new(), None);
         if wall_ms < self.read_at_ms && !self.hints.has_changed().unwrap_or(true) {
             return Ok(None);
         }
@@ -93,8 +93,4 @@ impl Queue {
             tokio::task::yield_now().await;
         }
     }
-}
-
-pub(crate) fn wall_ms(service: &Service) -> u64 {
-    service.replica.now().as_millisecond().unsigned_abs()
 }

@@ -97,6 +97,11 @@ pub trait Replica: Send + Sync + 'static {
         jiff::Timestamp::now()
     }
 
+    /// Returns [`Replica::now`] in milliseconds since 1970.
+    fn now_ms(&self) -> u64 {
+        self.now().as_millisecond().unsigned_abs()
+    }
+
     /// Returns the client URLs of the cluster's nodes, as far as this node knows them. The default is empty.
     fn client_urls(&self) -> Vec<String> {
         Vec::new()

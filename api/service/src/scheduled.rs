@@ -38,7 +38,7 @@ pub(crate) async fn run(service: Weak<Service>) {
 
 /// Returns whether any attempt was completed. The others stay in the queue.
 async fn send_some(service: &Service) -> bool {
-    let wall_ms = service.replica.now().as_millisecond().unsigned_abs();
+    let wall_ms = service.replica.now_ms();
     let due = query_at_least(&service.replica, ListDueMessages { wall_ms }, Level::Linearizable, None).await;
     let mut attempts = Vec::new();
     for (attempt, request) in due.unwrap_or_default() {

@@ -431,7 +431,7 @@ impl Replica for MemoryReplica {
     }
 
     fn has_due_messages(&self) -> bool {
-        let now_ms = self.now().as_millisecond().unsigned_abs();
+        let now_ms = self.now_ms();
         self.notifies.load(Ordering::Relaxed) && due::is_any_due(&self.state(), SpaceId::MAIN, now_ms).unwrap()
     }
 

@@ -76,7 +76,7 @@ async fn open_rooms(leader: &Leader) -> Result<bool, PushError> {
 async fn end_memberships(leader: &Leader) -> Result<(), PushError> {
     let (replica, mut next, mut result) = (&leader.service.replica, Some(RoomId(0)), Ok(()));
     while let Some(from) = next {
-        let wall_ms = replica.now().as_millisecond().unsigned_abs();
+        let wall_ms = replica.now_ms();
         let (ends, rest) = (leader.read(Level::Local, |state| Ok(state.call_ends(from, wall_ms)?))).await?;
         for end in ends {
             // A room that fails does not hold the others up.

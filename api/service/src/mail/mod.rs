@@ -67,7 +67,7 @@ pub fn certificates(file: &str) -> Result<String, String> {
 /// Sends a test mail from this node at once, even during a pause. The error is for the admin.
 pub async fn test(service: &Service, setting: &Setting, to: &str, language: Option<&str>) -> Result<(), String> {
     let message = letters::test(&setting.server, to, language).ok_or("the address is not valid")?;
-    let (mut tokens, now_ms) = (oauth::TokenCache::default(), sender::now_ms(service));
+    let (mut tokens, now_ms) = (oauth::TokenCache::default(), service.replica.now_ms());
     let opened = smtp::Connection::open(&service.outgoing, setting, &mut tokens, now_ms).await;
     let mut connection = opened.map_err(|failure| failure.reason)?;
     let sent = connection.send(&message).await;

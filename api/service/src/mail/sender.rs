@@ -127,7 +127,7 @@ impl Sender {
             {
                 tracing::debug!(%error, "mail is delayed by an error");
             }
-            interval = match self.progress.schedule.is_paused(now_ms(&service)) {
+            interval = match self.progress.schedule.is_paused(service.replica.now_ms()) {
                 true => PAUSED_POLL_INTERVAL,
                 false => POLL_INTERVAL,
             };
@@ -136,7 +136,7 @@ impl Sender {
 
     /// Does a bounded part of what is due by the replica's wall clock.
     pub async fn round(&mut self, service: &Service) -> Result<(), PushError> {
-        let wall_ms = now_ms(service);
+        let wall_ms = service.replica.now_ms();
         let work = query_at_least(&service.replica, GetMailWork { wall_ms }, Level::Local, None).await?;
         self.follow(&work, wall_ms);
         // An error of one part does not stop the others.
@@ -189,19 +189,24 @@ impl Sender {
     }
 
     async fn send_batch(&mut self, service: &Service, work: &MailWork) -> Result<(), PushError> {
-        let due = self.progress.schedule.due(&work.unsent, now_ms(service));
+        let due = self.progress.schedule.due(&work.unsent, service.replica.now_ms());
         if due.is_empty() {
-            self.rest(now_ms(service)).await;
+            self.rest(service.replica.now_ms()).await;
         }
         let failures = self.progress.schedule.all.failures;
         for (mail, row) in due.into_iter().take(BATCH_MAX) {
             let schedule = &self.progress.schedule;
             // A new pause changes which mails are due.
-            if !is_leader(service) || schedule.all.failures != failures || schedule.is_too_soon(now_ms(service)) {
+            if !is_leader(service)
+                || schedule.all.failures != failures
+                || schedule.is_too_soon(service.replica.now_ms())
+            {
                 break;
             }
             if let Err(error) = Box::pin(self.advance_mail(service, work, mail, row.user)).await {
-                self.progress.schedule.hold(mail, now_ms(service) + ERROR_WAIT_MS);
+                self.progress
+                    .schedule
+                    .hold(mail, service.replica.now_ms() + ERROR_WAIT_MS);
                 return Err(error);
             }
         }
@@ -256,7 +261,7 @@ impl Sender {
         if self
             .progress
             .schedule
-            .hold_for_recipient(mail, &row.address, now_ms(service))
+            .hold_for_recipient(mail, &row.address, service.replica.now_ms())
         {
             return Ok(None);
         }
@@ -287,7 +292,7 @@ impl Sender {
         }
         let verdict = sent.as_ref().err().map(|failure| failure.verdict);
         line.has_progressed |= matches!(verdict, None | Some(Verdict::NoRecipient));
-        self.progress.schedule.note_attempt(now_ms(service));
+        self.progress.schedule.note_attempt(service.replica.now_ms());
         let report = match sent {
             Ok(()) => {
                 self.keep(service, line);
@@ -325,10 +330,17 @@ impl Sender {
         if let Some(line) = self.progress.line.take() {
             return Some(line);
         }
-        match Connection::open(&service.outgoing, setting, &mut self.progress.tokens, now_ms(service)).await {
+        match Connection::open(
+            &service.outgoing,
+            setting,
+            &mut self.progress.tokens,
+            service.replica.now_ms(),
+        )
+        .await
+        {
             Ok(connection) => Some(Line {
                 connection,
-                used_at_ms: now_ms(service),
+                used_at_ms: service.replica.now_ms(),
                 has_progressed: false,
             }),
             Err(failure) => {
@@ -341,7 +353,7 @@ impl Sender {
 
     /// Keeps a connection that has just worked.
     fn keep(&mut self, service: &Service, mut line: Line) {
-        line.used_at_ms = now_ms(service);
+        line.used_at_ms = service.replica.now_ms();
         self.progress.line = Some(line);
         self.progress.schedule.resume();
     }
@@ -366,7 +378,7 @@ impl Sender {
         self.outcomes.with_label_values(&["failed"]).inc();
         self.progress
             .schedule
-            .pause(failure, during, has_progressed, now_ms(service));
+            .pause(failure, during, has_progressed, service.replica.now_ms());
     }
 
     fn report_refusal(
@@ -382,7 +394,7 @@ impl Sender {
         match self
             .progress
             .schedule
-            .defer(mail, address, failure.verdict, now_ms(service))
+            .defer(mail, address, failure.verdict, service.replica.now_ms())
         {
             Some(retry) => ReportMail::Deferred { mail, reason, retry },
             None => ReportMail::Refused {
@@ -448,7 +460,7 @@ async fn write(
     };
     let (mut missed, mut digested) = (Digest::default(), None);
     if row.purpose == Purpose::Digest {
-        let wall_ms = now_ms(service);
+        let wall_ms = service.replica.now_ms();
         let (found, through) = query_at_least(replica, GetMissed { user, wall_ms }, Level::Local, None).await?;
         if found.entries.is_empty() {
             return Ok(None);
@@ -462,10 +474,6 @@ async fn write(
 
 fn is_leader(service: &Service) -> bool {
     service.replica.status().state == RaftState::Leader
-}
-
-pub(super) fn now_ms(service: &Service) -> u64 {
-    service.replica.now().as_millisecond().unsigned_abs()
 }
 
 async fn advance(service: &Service, step: impl Into<Command>) -> Result<(), PushError> {

@@ -74,7 +74,7 @@ async fn get(call: Call) -> Result<Response, Problem> {
     let mut shown = wire::Backups::default();
     if let Some(schedule) = read.answer.schedule {
         let progress = call.app.replica.backup_progress(schedule.since).await;
-        let now_ms = call.app.replica.now().as_millisecond().unsigned_abs();
+        let now_ms = call.app.replica.now_ms();
         shown.schedule = Some(render(schedule, read.answer.worker, progress, now_ms));
     }
     Ok(reply::json(StatusCode::OK, &shown)?.with_position(read.position))

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use crate::call::{Call, Reply, reply, reply_empty};
-use crate::delayed::{restarts, wall_ms};
+use crate::delayed::restarts;
 use crate::error::Error;
 
 const DELAY: &str = "org.matrix.msc4140.delay";
@@ -124,7 +124,7 @@ pub(crate) async fn update(call: &Call<'_>) -> Reply {
 }
 
 async fn restart(call: &Call<'_>, id: u64) -> Reply {
-    let (asked_ms, delayed) = (wall_ms(call.service), find(call, id).await?);
+    let (asked_ms, delayed) = (call.service.replica.now_ms(), find(call, id).await?);
     call.service.charge_ephemeral(delayed.user, 0)?;
     match delayed.restarted_until_ms {
         Some(until_ms) if asked_ms <= until_ms => {}
@@ -156,7 +156,7 @@ pub(crate) async fn list(call: &Call<'_>) -> Reply {
 fn since_ms(call: &Call<'_>, delayed: &Delayed) -> u64 {
     let age = call.app.delays.since_restart(delayed.user, delayed.id);
     let age_ms = age.and_then(|age| u64::try_from(age.as_millis()).ok());
-    let restarted_ms = wall_ms(call.service).saturating_sub(age_ms.unwrap_or(u64::MAX));
+    let restarted_ms = call.service.replica.now_ms().saturating_sub(age_ms.unwrap_or(u64::MAX));
     delayed.since_ms.max(restarted_ms)
 }
 
