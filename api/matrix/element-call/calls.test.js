@@ -159,6 +159,28 @@ test("an outsider, a banned user and a wrong request get no token", async () => 
   }
 });
 
+test("a member whose requests wait for a slow server does not delay another member", async (t) => {
+  const [slow, other] = [await newRoom("matrix", ben), olderRooms[0]];
+  let [held, release] = [0];
+  const released = new Promise((resolve) => (release = resolve));
+  livekit.beforeCreation = async (name) => {
+    if (name === hash(slow.id, "m.call#room", "localhost")) {
+      held += 1;
+      await released;
+    }
+  };
+  t.after(release);
+  const openId = await ben.openId();
+  const waiting = Promise.all([ben.askForTokens(slow.id, openId), ben.askForTokens(slow.id, openId)]);
+  await eventually(() => held >= 2, "the first requests at the server");
+  const answers = await ada.askForTokens(other.id);
+  assert.equal(held, 2);
+  release();
+  for (const { status } of [...answers, ...(await waiting).flat()]) {
+    assert.equal(status, 200);
+  }
+});
+
 const ENDINGS = {
   ban: (room, user) => ada.must("POST", `${room.path}/ban`, { user_id: user.id }),
   removal: (room, user) => ada.must("DELETE", `/v1/rooms/${room.name}/members/${user.name}`),

@@ -19,6 +19,8 @@ export class LiveKit {
   /** The number of times that the rooms were listed. */
   rounds = 0;
   secret = SECRET;
+  /** The creation of a room waits for this function, which gets its name. */
+  beforeCreation = async () => {};
 
   static async start() {
     const livekit = new LiveKit();
@@ -56,7 +58,11 @@ export class LiveKit {
   async #answer(request, response) {
     const method = request.url.replace("/twirp/livekit.RoomService/", "");
     const claims = await this.verify(request.headers.authorization?.replace("Bearer ", "")).catch(() => undefined);
-    const answer = claims && this.#run(method, claims.video, await json(request));
+    const body = await json(request);
+    if (method === "CreateRoom") {
+      await this.beforeCreation(body.name);
+    }
+    const answer = claims && this.#run(method, claims.video, body);
     response.writeHead(answer ? 200 : 401, { "content-type": "application/json" });
     response.end(answer?.toJsonString({ useProtoFieldName: true, emitDefaultValues: true }));
   }

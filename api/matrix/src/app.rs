@@ -5,11 +5,11 @@ use std::time::Instant;
 
 use http::StatusCode;
 use quorate_service::Service;
+use quorate_service::admission::caller_permits::CallerPermits;
 use quorate_service::admission::concurrency::Class;
 use quorate_service::replica::Level;
 use quorate_state_machine::Caller;
 use quorate_state_machine::matrix::{GetMatrix, RoomIndex};
-use tokio::sync::Semaphore;
 
 use crate::app_services::AppServices;
 use crate::delayed::memory::Delays;
@@ -21,8 +21,8 @@ use crate::sync::devices::SyncNotes;
 use crate::sync::indexing::INDEXED_ROOMS_MIN;
 use crate::sync::notifier::Notifier;
 
-/// A node creates this many LiveKit rooms at once, so that the leader has connections left for removals. Further requests
-/// wait.
+/// A node creates this many LiveKit rooms at once, so that the leader has connections left for removals. One user gets
+/// half of them. Further requests wait.
 const ROOM_CREATIONS_MAX: usize = 4;
 
 pub(crate) struct App {
@@ -34,7 +34,7 @@ pub(crate) struct App {
     pub(crate) app_services: AppServices,
     pub(crate) delays: Delays,
     pub(crate) document_fetches: Fetches,
-    pub(crate) room_creations: Semaphore,
+    pub(crate) room_creations: CallerPermits,
     pub(crate) device_polls: Polls,
     /// Set once this node has seen that the API is ready. It never changes.
     server_name: OnceLock<String>,
@@ -51,7 +51,7 @@ impl App {
             app_services: AppServices::default(),
             delays: Delays::default(),
             document_fetches: Fetches::default(),
-            room_creations: Semaphore::new(ROOM_CREATIONS_MAX),
+            room_creations: CallerPermits::new(ROOM_CREATIONS_MAX),
             device_polls: Polls::default(),
             server_name: OnceLock::new(),
         }

@@ -10,6 +10,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD_NO_PAD;
 use http::StatusCode;
 use quorate_service::Service;
+use quorate_service::admission::rate_key::RateKey;
 use quorate_service::livekit::LiveKit;
 use quorate_service::livekit::requests::Participant;
 use quorate_service::replica::Level;
@@ -142,7 +143,8 @@ async fn issue(
         return Err(Error::forbidden("another device has asked for this OpenID token"));
     }
     let name = hash(&[&call.room_id(room), SLOTS[0], call.server_name]);
-    let _turn = call.app.room_creations.acquire().await;
+    let user = Some(RateKey::User(holder.user));
+    let _permit = call.app.room_creations.acquire(&user).await;
     server.create_room(service, &name).await.map_err(|error| {
         tracing::warn!(%error, "failed to create a room at the LiveKit server");
         let why = "the media server is not available: an admin can run `quorate doctor`";

@@ -8,7 +8,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::admission::rate_key::RateKey;
 
-pub(crate) struct CallerPermits {
+#[doc(hidden)]
+pub struct CallerPermits {
     all: Arc<Semaphore>,
     of_one_caller: usize,
     /// The queue of each caller; `None` is root. Idle callers are removed before the map grows. The mutex is held only
@@ -28,12 +29,17 @@ pub struct WorkPermit {
 }
 
 impl CallerPermits {
-    pub(crate) fn new(at_once: usize) -> Self {
+    pub fn new(at_once: usize) -> Self {
         Self {
             all: Arc::new(Semaphore::new(at_once)),
             of_one_caller: at_once.div_ceil(2),
             callers: Mutex::default(),
         }
+    }
+
+    /// Waits behind the caller's earlier requests, and then for a permit.
+    pub async fn acquire(&self, caller: &Option<RateKey>) -> WorkPermit {
+        self.head(caller).await.acquire().await
     }
 
     /// Returns how many of the caller's requests hold a permit or wait for one.
@@ -87,7 +93,7 @@ mod tests {
     fn one_caller_gets_half_of_the_permits_and_is_removed_afterwards() {
         let permits = CallerPermits::new(2);
         let of = |user| Some(RateKey::User(UserId(user)));
-        let take = |user| async { permits.head(&of(user)).await.acquire().await }.now_or_never();
+        let take = |user| async { permits.acquire(&of(user)).await }.now_or_never();
         let first = take(1);
         assert!(first.is_some() && take(1).is_none());
         let second = take(2);
