@@ -7,7 +7,8 @@ use quorate_client::Client;
 use super::rules::Findings;
 use super::{Examination, Metrics, Node};
 
-/// The leader ends its round with the old value, pauses, and tries the new one. After this time, nothing is reported.
+/// The leader ends its round with the old value, pauses, and tries the new one. After this time, the value is
+/// reported as not checked.
 const WAIT_MAX: Duration = Duration::from_secs(15);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -33,7 +34,14 @@ pub(super) async fn wait_for_leader(client: &Client, examination: &mut Examinati
     tokio::time::timeout(WAIT_MAX, tried).await.unwrap_or_default();
 }
 
-pub(super) fn check_livekit(Examination { nodes, .. }: &Examination, found: &mut Findings) {
+pub(super) fn check_livekit(Examination { cluster, nodes, .. }: &Examination, found: &mut Findings) {
+    if (nodes.iter()).any(|node| Some(node.id) == cluster.leader && is_untried(node)) {
+        found.add(
+            "livekit",
+            "the new value of the setting livekit has not been checked yet",
+            "Run `quorate doctor` again in a minute. The leader may still be waiting for a slow LiveKit server.",
+        );
+    }
     // The failure of an earlier value says nothing about the present one.
     let current = nodes.iter().filter(|node| !is_untried(node));
     for sample in current.flat_map(|node| node.metrics.all("quorate_livekit_failing")) {

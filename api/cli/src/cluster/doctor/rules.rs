@@ -556,6 +556,18 @@ mod tests {
     }
 
     #[test]
+    fn a_livekit_setting_that_the_leader_has_not_tried_is_a_finding() {
+        let lines = "quorate_livekit_untried_changes 1\nquorate_livekit_failing{reason=\"answer\"} 1";
+        for (index, is_leader) in [(0, true), (1, false)] {
+            let mut examination = healthy();
+            examination.nodes[index].metrics.0.extend(Metrics::parse(lines).0);
+            let found = findings(&examination);
+            assert_eq!(found.len(), usize::from(is_leader));
+            assert!(found.iter().all(|it| it.problem.contains("not been checked yet")));
+        }
+    }
+
+    #[test]
     fn a_login_is_a_finding_while_its_latest_sign_in_has_failed() {
         let is_found = |results: &[(&str, u32)]| {
             let mut examination = healthy();
