@@ -19,15 +19,29 @@ const UTF8_BOM: &[u8] = b"\xef\xbb\xbf";
 /// # Errors
 /// The message names the file and the cause. It omits a path that looks like a secret passed by mistake.
 pub fn read(path: &Path) -> Result<Vec<u8>, String> {
+    read_or_describe(path, could_be_secret)
+}
+
+/// Like [`read`], for an option in which somebody may write the secret in place of its file. A password can have any
+/// form, so the message of an error names only what is clearly a path.
+pub fn read_confidential(path: &Path) -> Result<Vec<u8>, String> {
+    read_or_describe(path, |name| !redact::is_clearly_path(name))
+}
+
+fn read_or_describe(path: &Path, is_hidden: fn(&str) -> bool) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
     let read = File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
     match read {
         Ok(count) if count as u64 <= FILE_BYTES_MAX => Ok(bytes),
         Ok(_) => Err(format!("{} is too large: it has more than 1 MiB", path.display())),
-        Err(error) if could_be_secret(&path.to_string_lossy()) => Err(format!(
-            "failed to read the file: {error}; its name is not shown because it looks like a secret: give the path of \
-             a file, not its content"
-        )),
+        Err(error) if is_hidden(&path.to_string_lossy()) => {
+            let folder = std::env::current_dir().ok().filter(|_| path.is_relative());
+            let place = folder.map(|it| format!(" in {}", it.display())).unwrap_or_default();
+            Err(format!(
+                "failed to read the file{place}: {error}; its name is not shown because it may be a secret: give the \
+                 path of a file, not its content"
+            ))
+        }
         Err(error) => Err(format!("failed to read {}: {error}", path.display())),
     }
 }
@@ -114,6 +128,26 @@ mod tests {
         }
         let numbered = lines(b"a\r\n\r\n\xef\xbb\xbfb").unwrap();
         assert_eq!(numbered, [(1, "a".to_owned()), (3, "b".to_owned())]);
+    }
+
+    #[test]
+    fn an_error_about_the_file_of_a_secret_names_only_what_is_clearly_a_path() {
+        let error = |name: &str| read_confidential(Path::new(name)).unwrap_err();
+        for name in ["/ect/quorate/client-secret", "/dev/Client", "./secret", "login.txt"] {
+            assert!(error(name).contains(name), "{name}");
+        }
+        let folder = std::env::current_dir().unwrap().display().to_string();
+        for name in [
+            "plum7",
+            "plum7.pear",
+            "GOCSPX-plum7",
+            "/Zk3/plum7+Lw",
+            "wss://key:plum7@a.key",
+        ] {
+            let error = error(name);
+            assert!(error.contains("not its content") && !error.contains("plum7"), "{error}");
+            assert_eq!(error.contains(&folder), !name.starts_with('/'), "{error}");
+        }
     }
 
     #[test]

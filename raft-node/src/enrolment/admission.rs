@@ -162,7 +162,10 @@ impl<S: StateStore> Enrolment<S> {
         let mut settings: toml::Table = self.keys.shared_settings.parse()?;
         self.settings.remove_stored(&mut settings);
         for (name, path) in file_settings(&mut settings) {
-            files.insert(name.clone(), secret::read(path.as_ref()).map_err(anyhow::Error::msg)?);
+            files.insert(
+                name.clone(),
+                secret::read_confidential(path.as_ref()).map_err(anyhow::Error::msg)?,
+            );
             *path = name;
         }
         // The token may come from the environment.

@@ -8,7 +8,7 @@ pub(crate) const KEY_BYTES: usize = 32;
 
 /// Reads the file that the option `flag` names.
 pub(crate) fn read(flag: &str, path: &Path) -> Result<[u8; KEY_BYTES], String> {
-    let bytes = secret::read(path).map_err(|why| format!("{flag}: {why}"))?;
+    let bytes = secret::read_confidential(path).map_err(|why| format!("{flag}: {why}"))?;
     // The error message must not suggest a command that writes a key file, because running it could overwrite the
     // only copy of this key.
     parse(&bytes).map_err(|why| {

@@ -50,7 +50,7 @@ fn digest(tokens: &[RootToken]) -> u16 {
 }
 
 fn read(path: &Path) -> Result<Vec<RootToken>, String> {
-    let bytes = secret::read(path).map_err(|why| format!("root-token-file: {why}"))?;
+    let bytes = secret::read_confidential(path).map_err(|why| format!("root-token-file: {why}"))?;
     parse(&bytes).map_err(|why| format!("root-token-file: {}: {why}", path.display()))
 }
 

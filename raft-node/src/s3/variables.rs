@@ -56,7 +56,7 @@ pub fn credentials_file_text() -> Result<String, InvalidSettings> {
 }
 
 pub fn read_credentials_file(path: &Path) -> Result<Vec<(OsString, OsString)>, InvalidSettings> {
-    let parsed = secret::read(path).and_then(|bytes| parse(&bytes));
+    let parsed = secret::read_confidential(path).and_then(|bytes| parse(&bytes));
     parsed.map_err(|why| InvalidSettings(format!("bucket-credentials-file: {why}")))
 }
 

@@ -148,7 +148,7 @@ impl PutApp {
 
 /// Reads a text file with a secret, in any encoding that an editor may have given it.
 pub(super) fn read_secret(file: &Path) -> Result<String, Failure> {
-    let bytes = secret::read(file).map_err(Failure::Usage)?;
+    let bytes = secret::read_confidential(file).map_err(Failure::Usage)?;
     let lines = secret::lines(&bytes).map_err(|why| Failure::Usage(format!("{}: {why}", file.display())))?;
     Ok(lines.into_iter().map(|(_, line)| line).collect::<Vec<_>>().join("\n"))
 }

@@ -28,14 +28,23 @@ pub fn could_be_secret(value: &str) -> bool {
             .nth(1)
             .is_some_and(|c: char| c.is_ascii_digit() || c == '/')
     };
-    let is_path = || {
-        let exists = |part: &Path| part.parent().is_some() && part.exists();
-        EXTENSIONS.iter().any(|end| value.ends_with(end)) || Path::new(value).ancestors().any(exists)
-    };
     value.split_whitespace().any(|word| word.len() >= SECRET_CHARS_MIN)
         && !is_host_or_option
         && !value.match_indices(':').any(has_port)
-        && !is_path()
+        && !is_path(value)
+}
+
+/// Returns whether the value is a path, and no secret of any length. A secret in Base64 may begin with a slash, but
+/// it has capital letters.
+pub(super) fn is_clearly_path(value: &str) -> bool {
+    let is_usual = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '/' | '.' | '-' | '_');
+    (value.starts_with('/') && value.chars().all(is_usual)) || (is_path(value) && !value.contains("://"))
+}
+
+/// Returns whether the value has a usual extension, or begins with something that exists.
+fn is_path(value: &str) -> bool {
+    let exists = |part: &Path| part.parent().is_some() && part.exists();
+    EXTENSIONS.iter().any(|end| value.ends_with(end)) || Path::new(value).ancestors().any(exists)
 }
 
 /// Replaces definite secrets with `[redacted]`: credentials in URLs, Quorate's tokens, and private keys.

@@ -88,7 +88,9 @@ impl Create {
 }
 
 fn warn_of_plain_text(output: &Output) {
-    let file = local::backup_key_file().map_or("FILE".to_owned(), |file| file.display().to_string());
+    // A setting that names no file may hold the key itself.
+    let file = local::backup_key_file().filter(|file| file.exists());
+    let file = file.map_or("FILE".to_owned(), |file| file.display().to_string());
     let text = format!(
         "the backup is not encrypted, and holds all messages, password hashes and secrets. To encrypt backups, add \
          --key-file {file}"

@@ -178,7 +178,12 @@ pub(super) async fn find(
         // A backup that is not encrypted is refused with a key.
         Err(Failure::Usage(why)) => with(None).await.map_err(|failure| match failure {
             Failure::Usage(other) if other != why => {
-                Failure::Usage(why).with_hint(format!("the default of --key-file is {} here", own.display()))
+                // A setting that names no file may hold the key itself.
+                let name = match own.exists() {
+                    true => own.display().to_string(),
+                    false => "the node's backup_key_file".to_owned(),
+                };
+                Failure::Usage(why).with_hint(format!("the default of --key-file is {name} here"))
             }
             failure => failure,
         }),

@@ -188,7 +188,7 @@ pub(super) fn without_public_url(issuers: &[Issuer], service: &ServiceOptions) -
 /// Reads a shared secret, and removes only the final line ending. Nothing else is trimmed, because a secret may contain
 /// any bytes and the issuer may sign with all of them.
 fn shared_secret(path: &Path) -> Result<Vec<u8>, String> {
-    let mut secret = secret::read(path).map_err(|why| format!("secret_file: {why}"))?;
+    let mut secret = secret::read_confidential(path).map_err(|why| format!("secret_file: {why}"))?;
     for end in [b'\n', b'\r'] {
         if secret.last() == Some(&end) {
             secret.pop();

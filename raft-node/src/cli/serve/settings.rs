@@ -153,6 +153,10 @@ fn describe_invalid_value(text: &str, offset: usize) -> Option<String> {
     if text[line_start..].lines().next()?.contains('\\') {
         return None;
     }
+    // The parser's own message would quote a secret that consists of digits.
+    if matches!(key, "secret_file" | "client_secret_file") {
+        return Some(format!("{key} must be a quoted string of the form \"FILE\""));
+    }
     let definition = definition();
     let setting = definition.get_arguments().find(|setting| setting.get_id() == key)?;
     Some(format!("{key} must be {}", expected_form(setting)?))

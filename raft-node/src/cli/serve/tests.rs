@@ -117,6 +117,27 @@ fn cors_origins_and_issuers_require_auth() {
 }
 
 #[test]
+fn a_secret_in_place_of_its_file_is_not_shown() {
+    let login = "[[issuer]]\nissuer = 'https://a.test'\nclient_id = 'a'\nclient_secret_file";
+    let jwt = "[[issuer]]\nissuer = 'a'\naudience = 'a'\nsecret_file";
+    for key in [login, jwt, "root_token_file"] {
+        let error = |value: &str| {
+            let checked = parse_file(&format!("auth = 'on'\n{key} = {value}")).and_then(|given| {
+                let mut settings = file();
+                settings.accounts = given.accounts;
+                settings.into_config().map_err(|error| error.to_string())
+            });
+            checked.expect_err("there is no such file")
+        };
+        for value in ["'plum-4711'", "4711"] {
+            let why = error(value);
+            assert!(!why.contains("4711") && why.contains("file"), "{why}");
+        }
+        assert!(error("'/ect/quorate/secret'").contains("/ect/quorate/secret"), "{key}");
+    }
+}
+
+#[test]
 fn tls_needs_all_its_files_and_names_the_one_that_is_missing() {
     for (flags, missing) in [
         (["--tls-cert", "c"], "tls-key is missing"),

@@ -21,7 +21,7 @@ pub(super) struct BackupKey {
 impl BackupKey {
     /// Reads the file only once, because it may be a pipe.
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
-        let content = secret::read(path).map_err(|why| Failure::Usage(format!("--key-file: {why}")))?;
+        let content = secret::read_confidential(path).map_err(|why| Failure::Usage(format!("--key-file: {why}")))?;
         let mut drafts = Drafts::default();
         let draft = drafts.add(&content)?;
         let named = |failure: Failure| Failure::Usage(failure.text().replace(&draft, &path.to_string_lossy()));

@@ -135,7 +135,7 @@ impl Layout {
         }
         let mut check = || {
             for (name, path) in file_settings(settings) {
-                secret::read(path.as_ref()).map_err(|why| format!("{name}-file: {why}"))?;
+                secret::read_confidential(path.as_ref()).map_err(|why| format!("{name}-file: {why}"))?;
             }
             let without_line = |why: String| why.split_once(": ").map_or(why.clone(), |(_, rest)| rest.to_owned());
             let parsed = parse_file(&settings.to_string()).map_err(without_line)?;

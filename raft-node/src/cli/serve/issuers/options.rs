@@ -138,7 +138,7 @@ fn client(settings: &IssuerSettings) -> Result<Option<OpenIdClient>, String> {
 }
 
 fn read_secret(path: &Path) -> Result<String, String> {
-    one_line(path.display(), &secret::read(path)?)
+    one_line(path.display(), &secret::read_confidential(path)?)
 }
 
 fn one_line(what: impl std::fmt::Display, bytes: &[u8]) -> Result<String, String> {

@@ -42,7 +42,7 @@ pub(crate) struct CallSettings {
 impl CallSettings {
     pub(crate) fn livekit_server(&self) -> Result<Option<LiveKit>, InvalidConfig> {
         let from_file = self.livekit_file.as_deref().map(|path| {
-            let read = || match &secret::lines(&secret::read(path)?)?[..] {
+            let read = || match &secret::lines(&secret::read_confidential(path)?)?[..] {
                 [(_, line)] => LiveKit::parse(line),
                 _ => Err("it must have exactly one line".to_owned()),
             };
@@ -96,7 +96,7 @@ impl CallSettings {
 }
 
 fn read_secret(path: &Path) -> Result<String, String> {
-    parse_secret(&secret::read(path)?).map_err(|why| format!("{}: {why}", path.display()))
+    parse_secret(&secret::read_confidential(path)?).map_err(|why| format!("{}: {why}", path.display()))
 }
 
 fn parse_secret(bytes: &[u8]) -> Result<String, String> {

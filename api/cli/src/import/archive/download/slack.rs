@@ -24,7 +24,7 @@ impl Slack {
             .map_err(|why| format!("--slack-url: {why}"))?;
         destination::check_confidential(&url).map_err(|why| format!("--slack-url: {why}"))?;
         let (source, given) = match &options.slack_token_file {
-            Some(path) => ("--slack-token-file", Some(secret::read(path))),
+            Some(path) => ("--slack-token-file", Some(secret::read_confidential(path))),
             None => {
                 let value = std::env::var_os(TOKEN_VARIABLE).filter(|value| !value.is_empty());
                 (TOKEN_VARIABLE, value.map(|value| Ok(value.into_encoded_bytes())))
