@@ -6,82 +6,24 @@ from urllib.parse import quote
 
 import pytest
 
-from integrations import ALLOWED, PASSWORD, URLS, Nodes, Recorder, add_second_factor, refusal, token
+from integrations import (
+    ALLOWED,
+    PASSWORD,
+    Nodes,
+    Recorder,
+    Service,
+    add_second_factor,
+    ids,
+    refusal,
+    token,
+)
 from people import APIS, CLIENT, CLIENT_V1, SERVER, User, ok, text
 from test_specification import PICTURE
 
 from local_nodes import until
 from support import long, unique
 
-LOGIN = "m.login.application_service"
 FORBIDDEN, EXCLUSIVE = (403, "M_FORBIDDEN"), (400, "M_EXCLUSIVE")
-
-
-class ServiceUser(User):
-    """A user for whom a service acts with its own token."""
-
-    def request(self, method, path, body=None, **params):
-        return super().request(method, path, body, user_id=self.id, **params)
-
-
-class Service:
-    """Has the users and aliases that begin with its prefix."""
-
-    def __init__(self, nodes, server):
-        self.nodes, self.server, self.id = nodes, server, unique("bridge")
-        self.prefix, self.as_token, self.hs_token = f"{self.id}_", token(), token()
-        self.bot = User(self.id, self.as_token, URLS[1])
-        self.path = f"/v1/matrix/services/{self.id}"
-
-    def registration(self, **namespaces):
-        own = {"users": f"@{self.prefix}.*", "aliases": f"#{self.prefix}.*"}
-        listed = {kind: [{"regex": regex, "exclusive": True}] for kind, regex in own.items()}
-        for kind, regex in namespaces.items():
-            listed.setdefault(kind, []).append({"regex": regex, "exclusive": False})
-        tokens = {"as_token": self.as_token, "hs_token": self.hs_token}
-        return {"url": self.server.url, "sender_localpart": self.id, "namespaces": listed} | tokens
-
-    def put(self, options=None, **namespaces):
-        ok(self.nodes.root.request("PUT", self.path, self.registration(**namespaces) | (options or {})))
-        self.nodes.catch_up()
-
-    def acting_as(self, name):
-        return ServiceUser(name, self.as_token, self.bot.url)
-
-    def register(self, name):
-        return self.bot.request("POST", f"{CLIENT}/register", {"type": LOGIN, "username": name, "inhibit_login": True})
-
-    def user(self, name):
-        ok(self.register(self.prefix + name))
-        return self.acting_as(self.prefix + name)
-
-    def sign_in(self, user):
-        body = {"type": LOGIN, "identifier": {"type": "m.id.user", "user": user.id}}
-        return self.bot.request("POST", f"{CLIENT}/login", body)
-
-    def join(self, owner, room):
-        ok(owner.matrix.invite(room, self.bot))
-        ok(self.bot.matrix.join(room))
-
-    def transactions(self):
-        return [request for request in self.server.requests if "/transactions/" in request.path]
-
-    def events_through(self, event_id):
-        """Waits for an event, and returns all events so far. Like a bridge, it ignores a repeated transaction."""
-
-        def events():
-            bodies = {request.path: request.json for request in self.transactions()}
-            events = [event for body in bodies.values() for event in body["events"]]
-            return event_id in ids(events) and events
-
-        return until(events)
-
-    def listed(self):
-        return next(it for it in self.nodes.root.get("/v1/matrix/services")["services"] if it["service"] == self.id)
-
-
-def ids(events):
-    return [event["event_id"] for event in events]
 
 
 def bodies(events):
@@ -101,15 +43,6 @@ def nodes(tmp_path_factory):
 @pytest.fixture
 def ada(nodes):
     return nodes.user("ada")
-
-
-@pytest.fixture
-def service(nodes):
-    with Recorder() as server:
-        service = Service(nodes, server)
-        service.put()
-        yield service
-        nodes.root.request("DELETE", service.path)
 
 
 # It has the layout and the extra fields of the files that mautrix bridges write.

@@ -122,6 +122,16 @@ def delete_devices(user, devices=(), **auth):
     return user.request("POST", f"{CLIENT}/delete_devices", {"devices": devices} | ({"auth": auth} if auth else {}))
 
 
+def write_config(folder, issuer, more=""):
+    """Writes a node's file that names the issuer, with `more` lines in its table. Returns the path."""
+    (folder / "secret").write_text(SECRET)
+    settings = {"issuer": issuer.url, "client_id": "chat", "client_secret_file": folder / "secret"}
+    settings |= {"name": "corp", "label": "Example Corp"}
+    lines = "".join(f'{key} = "{it}"\n' for key, it in settings.items())
+    (folder / "node.toml").write_text(f"[[issuer]]\n{lines}{more}")
+    return folder / "node.toml"
+
+
 @pytest.fixture(scope="module")
 def issuer():
     with Recorder() as server:
@@ -137,12 +147,7 @@ def folder(tmp_path_factory):
 
 @pytest.fixture(scope="module", autouse=True)
 def nodes(folder, issuer):
-    (folder / "secret").write_text(SECRET)
-    settings = {"issuer": issuer.url, "client_id": "chat", "client_secret_file": folder / "secret"}
-    settings |= {"name": "corp", "label": "Example Corp"}
-    lines = "".join(f'{key} = "{it}"\n' for key, it in settings.items())
-    (folder / "node.toml").write_text(f"[[issuer]]\n{lines}{SETTINGS}")
-    with Nodes(folder, config=folder / "node.toml", public_url=URLS[0], audit="-") as nodes:
+    with Nodes(folder, config=write_config(folder, issuer, SETTINGS), public_url=URLS[0], audit="-") as nodes:
         yield nodes
 
 

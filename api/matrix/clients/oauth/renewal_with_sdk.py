@@ -8,7 +8,7 @@ from with_sdks import anyio_backend, app, company, proxy, sign_in  # noqa: F401
 
 from integrations import URLS, Nodes, Recorder
 from rust_sdk.device import PASSWORD, Device, until
-from test_single_sign_on import SECRET
+from test_single_sign_on import write_config
 
 pytestmark = pytest.mark.anyio
 
@@ -27,12 +27,8 @@ def issuer():
 @pytest.fixture(scope="module")
 def nodes(tmp_path_factory, issuer):
     folder = tmp_path_factory.mktemp("renewal")
-    (folder / "secret").write_text(SECRET)
-    settings = {"issuer": issuer.url, "client_id": "chat", "client_secret_file": folder / "secret"}
-    settings |= {"name": "corp", "label": "Example Corp", "session_ttl": f"{DAY_S}s"}
-    lines = "".join(f'{key} = "{it}"\n' for key, it in settings.items())
-    (folder / "node.toml").write_text(f"[[issuer]]\n{lines}renew = true\n")
-    with Nodes(folder, config=folder / "node.toml", public_url=Proxy.url) as nodes:
+    config = write_config(folder, issuer, f'session_ttl = "{DAY_S}s"\nrenew = true')
+    with Nodes(folder, config=config, public_url=Proxy.url) as nodes:
         yield nodes
 
 

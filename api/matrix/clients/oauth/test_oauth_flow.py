@@ -9,7 +9,7 @@ from devices import CrossSigning
 from integrations import PASSWORD, URLS, Nodes, Recorder, add_second_factor, refusal, token
 from oauth.plain_app import ANYBODY, BACK, INVALID_GRANT, OAUTH, App, encode, error, is_signed_in, page_of, register
 from people import CLIENT, CLIENT_V1, HTTP, User, ok
-from test_single_sign_on import SECRET, Issuer
+from test_single_sign_on import Issuer, write_config
 
 from support import long, unique
 
@@ -28,11 +28,8 @@ def issuer():
 @pytest.fixture(scope="module", autouse=True)
 def nodes(tmp_path_factory, issuer):
     folder = tmp_path_factory.mktemp("oauth")
-    (folder / "secret").write_text(SECRET)
-    settings = {"issuer": issuer.url, "name": "corp", "client_id": "chat", "client_secret_file": folder / "secret"}
-    lines = "".join(f'{key} = "{it}"\n' for key, it in settings.items())
-    (folder / "node.toml").write_text(f'[[issuer]]\n{lines}session_ttl = "10m"\n')
-    with Nodes(folder, config=folder / "node.toml", public_url=URLS[0]) as nodes:
+    config = write_config(folder, issuer, 'session_ttl = "10m"')
+    with Nodes(folder, config=config, public_url=URLS[0]) as nodes:
         yield nodes
 
 

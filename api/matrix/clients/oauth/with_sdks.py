@@ -12,7 +12,7 @@ from tls_proxy import Proxy
 from integrations import PASSWORD, URLS, Nodes, Recorder, add_second_factor, refusal
 from people import CLIENT, SERVER, User, ok
 from rust_sdk.device import until
-from test_single_sign_on import SECRET, Issuer
+from test_single_sign_on import Issuer, write_config
 
 from support import unique
 
@@ -38,11 +38,8 @@ def issuer():
 @pytest.fixture(scope="module")
 def nodes(tmp_path_factory, issuer):
     folder = tmp_path_factory.mktemp("oauth")
-    (folder / "secret").write_text(SECRET)
-    settings = {"issuer": issuer.url, "client_id": "chat", "client_secret_file": folder / "secret"}
-    settings |= {"name": "corp", "label": "Example Corp"}
-    (folder / "node.toml").write_text("[[issuer]]\n" + "".join(f'{key} = "{it}"\n' for key, it in settings.items()))
-    with Nodes(folder, config=folder / "node.toml", public_url=Proxy.url, session_ttl=SESSION_TTL) as nodes:
+    config = write_config(folder, issuer)
+    with Nodes(folder, config=config, public_url=Proxy.url, session_ttl=SESSION_TTL) as nodes:
         yield nodes
 
 

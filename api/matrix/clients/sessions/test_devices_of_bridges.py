@@ -5,9 +5,9 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from devices import CrossSigning, Device, one_time_keys
-from integrations import PASSWORD, URLS, Nodes, Recorder, refusal
+from integrations import LOGIN, PASSWORD, URLS, Nodes, refusal
 from people import CLIENT, ok
-from test_app_services import FORBIDDEN, LOGIN, Service
+from test_app_services import FORBIDDEN
 
 from local_nodes import until
 from support import long
@@ -35,15 +35,6 @@ def put(user, device_id, **body):
 def nodes(tmp_path_factory):
     with Nodes(tmp_path_factory.mktemp("devices")) as nodes:
         yield nodes
-
-
-@pytest.fixture
-def service(nodes):
-    with Recorder() as server:
-        service = Service(nodes, server)
-        service.put()
-        yield service
-        nodes.root.request("DELETE", service.path)
 
 
 @pytest.mark.parametrize("parameter", ["device_id", "org.matrix.msc3202.device_id"])
