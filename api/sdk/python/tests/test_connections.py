@@ -7,7 +7,7 @@ from contextlib import suppress
 
 import httpx
 import pytest
-from quorate import AsyncQuorate, Quorate, _feed
+from quorate import AsyncQuorate, Quorate, QuorateError, _feed
 from quorate._http.connections import default_http
 
 from local_nodes import WAIT_S, until
@@ -39,6 +39,17 @@ def test_a_user_signs_in_with_a_jwt_over_tls(tls_node, tmp_path):
                 await http.get(f"{tls_node}/livez", timeout=WAIT_S)
 
     asyncio.run(is_refused())
+
+    # An untrusted certificate ends a call after one attempt, unless another node is left.
+    with Quorate(tls_node) as client:
+        with pytest.raises(QuorateError, match="set ca_file") as raised:
+            client.room("tea").send("lost")
+        assert (raised.value.code, raised.value.outcome) == ("unreachable", "not_applied")
+        assert client._inner._api.transport.nodes.all[0].failures == 1
+    with Quorate([tls_node, URLS[0]], token=ROOT_TOKEN) as client:
+        nodes = client._inner._api.transport.nodes
+        nodes.succeeded(next(node for node in nodes.all if node.url == tls_node))
+        assert client.request("GET", "/v1/cluster")
 
 
 def test_a_cancelled_handshake_closes_its_socket():

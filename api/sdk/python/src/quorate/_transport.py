@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import re
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import ExitStack
 from dataclasses import dataclass, field
@@ -31,6 +32,9 @@ NODE_ERRORS = ("no_leader", "not_ready", "shutting_down")
 # The time in which an upload makes progress is added to its deadline, for at most this many attempts.
 UPLOADS_MAX = 5
 WAITED_IN_CLIENT = "the deadline has passed while the request waited inside the client"
+# httpx passes on only OpenSSL's text for a certificate that it refuses.
+CERTIFICATE_REFUSED = "[SSL: CERTIFICATE_VERIFY_FAILED]"
+UNKNOWN_AUTHORITY = re.compile("issuer certificate|self.signed certificate|certificate signature failure")
 
 
 @dataclass
@@ -78,6 +82,7 @@ class Transport:
         deadline = monotonic() + request.deadline_s + request.wait_s
         detail = "every node has failed recently" if self.nodes.choose().not_before > monotonic() else WAITED_IN_CLIENT
         last, uncertain, attempts = QuorateError({"detail": detail}), False, 0
+        untrusted_urls: set[str] = set()
         # A request that stays open for long would keep its slot from the others.
         kind: RequestKind = "unlimited" if request.wait_s or request.upload else request.kind
 
@@ -130,6 +135,13 @@ class Transport:
                 await asyncio.sleep(pause_s)
             else:
                 node.failed(0 if error.code in NODE_ERRORS else retry_after_s)
+            if error.status or not error.detail.startswith(CERTIFICATE_REFUSED):
+                untrusted_urls.discard(node.url)
+                continue
+            untrusted_urls.add(node.url)
+            # Waiting does not mend a certificate.
+            if all(other.url in untrusted_urls for other in self.nodes.all):
+                break
         raise amended(last, outcome="unknown" if uncertain else "not_applied")
 
     async def _attempt(
@@ -188,7 +200,10 @@ class Transport:
             return QuorateError({"detail": "no answer in time", "outcome": "unknown"})
         except NETWORK_ERRORS as error:
             outcome = "not_applied" if isinstance(error, httpx.ConnectError) else "unknown"
-            return QuorateError({"detail": str(error) or type(error).__name__, "outcome": outcome})
+            detail = str(error) or type(error).__name__
+            if UNKNOWN_AUTHORITY.search(detail):
+                detail += " (set ca_file to the path of the cluster's ca.crt)"
+            return QuorateError({"detail": detail, "outcome": outcome})
         finally:
             timer.stop()
             watching.close()

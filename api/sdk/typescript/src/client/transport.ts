@@ -32,6 +32,10 @@ const NODE_SPECIFIC_CODES: readonly string[] = ["no_leader", "not_ready", "shutt
  * Later attempts do not extend the deadline.
  */
 const TRANSFERS_MAX = 5;
+/** The codes with which Node.js refuses a certificate because it does not know the authority. */
+const UNKNOWN_AUTHORITY = /^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|SELF_SIGNED_CERT|^CERT_SIGNATURE_FAILURE/;
+/** The codes with which Node.js refuses a certificate for another time or host. */
+const INVALID_CERTIFICATE = /^CERT_(HAS_EXPIRED|NOT_YET_VALID)|^ERR_TLS_CERT_ALTNAME_INVALID/;
 
 /** One logical request. Every attempt sends the same data, so it must be safe to repeat. */
 export interface Request {
@@ -89,6 +93,7 @@ interface Retry {
   /** Whether the attempt may have been applied. */
   readonly uncertain: boolean;
   readonly timedOut?: boolean;
+  readonly isUntrusted?: boolean;
 }
 
 /** Sends a request to one node after another until it succeeds, is refused, or reaches its deadline. */
@@ -199,6 +204,7 @@ export class Transport {
     let throttled = 0;
     let pauseMs = 0;
     let last: Retry["problem"] = { detail: "" };
+    const untrustedUrls = new Set<string>();
     for (;;) {
       throwIfAborted(signal);
       const obstacle: unknown = abortReason(request.until) ?? request.check?.();
@@ -268,6 +274,16 @@ export class Transport {
         pauseMs = Math.max(retryAfterMs, backoffMs(throttled++, this.#random()));
       } else {
         this.#nodes.failed(node, performance.now(), retryAfterMs, this.#random());
+      }
+      if (!outcome.retry.isUntrusted) {
+        untrustedUrls.delete(node.url);
+        continue;
+      }
+      untrustedUrls.add(node.url);
+      // Waiting does not mend a certificate.
+      if (this.#nodes.urls.every((url) => untrustedUrls.has(url))) {
+        const detail = `${node.url}: ${problem.detail}`;
+        throw new QuorateError({ detail, outcome: uncertain ? "unknown" : "not_applied" });
       }
     }
   }
@@ -343,8 +359,14 @@ export class Transport {
     } catch (error) {
       throwIfAborted(signal);
       const timedOut = abort.signal.aborted;
-      const problem = { detail: timedOut ? silence : describe(error) + corsHint(node) };
-      return { retry: { problem, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error), timedOut } };
+      const code = networkCodeOf(error);
+      const isUntrusted = UNKNOWN_AUTHORITY.test(code) || INVALID_CERTIFICATE.test(code);
+      const hint = UNKNOWN_AUTHORITY.test(code)
+        ? " (set NODE_EXTRA_CA_CERTS to the path of the cluster's ca.crt)"
+        : corsHint(node);
+      const problem = { detail: timedOut ? silence : describe(error) + hint };
+      const uncertain = isWrite && !isUntrusted && code !== "ECONNREFUSED";
+      return { retry: { problem, retryAfterMs: 0, uncertain, timedOut, isUntrusted } };
     } finally {
       answered.abort();
       if (request.transfer || request.sendsTo !== undefined) {
@@ -455,10 +477,10 @@ function retryAfter(headers: Headers): number {
   return Number.isFinite(seconds) ? seconds * 1000 : 0;
 }
 
-/** Returns whether the connection was refused. Only Node reports this; browsers hide the cause. */
-function wasNeverConnected(error: unknown): boolean {
+/** Returns why the connection failed, such as `ECONNREFUSED`. Only Node reports this; browsers hide the cause. */
+function networkCodeOf(error: unknown): string {
   const cause = error instanceof Error ? (error.cause as { code?: unknown } | undefined) : undefined;
-  return cause?.code === "ECONNREFUSED";
+  return typeof cause?.code === "string" ? cause.code : "";
 }
 
 /** Browsers report a dead node and a refused origin with the same error. */
