@@ -33,7 +33,7 @@ const en = {
   commas: "Separate groups by commas. With a public provider such as Google, always limit who may sign in.",
   onlyWay: "Allow only this login",
   onlyWayEffect:
-    "From their next sign-in, people without a password cannot add one, nor passkeys or API keys. Those that they already have keep working after you remove a person at the provider.",
+    "From their next sign-in, people without a password cannot add one, nor passkeys or API keys. Those that they already have keep working after you remove a person at the provider. With the values for a company, the policy forbids adding them even if this is off.",
   notSaved: (cause: string) => `The login was not saved: ${cause}`,
   saved: "Saved. Now test the login.",
   works: (user: string) => `The login works. It has signed in ${user}. No account was made or changed.`,
@@ -72,7 +72,7 @@ const zh: typeof en = {
   commas: "多个用户组用逗号分隔。使用 Google 等公共提供方时，务必限制谁可以登录。",
   onlyWay: "只允许这种登录方式",
   onlyWayEffect:
-    "从下次登录起，没有密码的用户不能添加密码、通行密钥或 API 密钥。在提供方移除用户后，其已有的这些凭据仍然有效。",
+    "从下次登录起，没有密码的用户不能添加密码、通行密钥或 API 密钥。在提供方移除用户后，其已有的这些凭据仍然有效。若使用适合公司的设置，即使不勾选此项，策略也会禁止添加。",
   notSaved: (cause) => `未能保存：${cause}`,
   saved: "已保存。现在请测试登录。",
   works: (user) => `登录正常，登录者是 ${user}。没有创建或修改任何账号。`,

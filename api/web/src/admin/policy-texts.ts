@@ -54,7 +54,7 @@ export const en = {
     confirm_password: ["Ask for the password again", "Before people change it, or add a way to sign in."],
     issuer_passwords: [
       "Passwords beside a company's login",
-      "People who sign in that way may add a password. They then keep access when they lose that login.",
+      "People who sign in that way may add a password, a passkey or an API key. They then keep access when they lose that login.",
     ],
     admin_second_factor: ["Admins need a second factor", "Without one, an admin has only the rights of a user."],
     strict_grants: [
@@ -155,7 +155,10 @@ export const zh: typeof en = {
   signIn: {
     password_chars_min: ["密码最短长度", "按字符计。已有的密码仍然有效。"],
     confirm_password: ["再次验证密码", "在修改密码或添加登录方式之前。"],
-    issuer_passwords: ["企业登录之外的密码", "通过企业登录的人可以另设密码，失去企业账号后仍能登录。"],
+    issuer_passwords: [
+      "企业登录之外的密码",
+      "通过企业登录的人可以另设密码、通行密钥或 API 密钥，失去企业账号后仍能访问。",
+    ],
     admin_second_factor: ["系统管理员须两步验证", "未通过两步验证时，系统管理员只有普通用户的权限。"],
     strict_grants: [
       "访问权随授权结束",
