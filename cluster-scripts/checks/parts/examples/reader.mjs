@@ -25,6 +25,8 @@ export async function open(path) {
   return {
     commands: () => next("sh").code,
 
+    skip: (language) => void next(language),
+
     /** Checks that the page mentions this command inline, and returns the command. */
     command(command) {
       assert.ok(text.includes(`\`${command}\``), `${path} does not say ${command}`);
@@ -32,10 +34,10 @@ export async function open(path) {
     },
 
     /** Saves the next code block under the last file name that the page mentions before it. */
-    async save() {
+    async save(folder = clone) {
       const { code, textBefore } = next("js");
       const [, name] = [...textBefore.matchAll(/`([\w-]+\.mjs)`/g)].at(-1);
-      await writeFile(join(clone, name), code);
+      await writeFile(join(folder, name), code);
     },
 
     end: () => assert.deepEqual(blocks, [], `${path}: these code blocks are not tested`),

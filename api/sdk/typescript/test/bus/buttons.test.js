@@ -38,12 +38,11 @@ async function storedPresses({ root }) {
   return changes.map(pressOf).map(({ user, button }) => `${user} ${button}`);
 }
 
-/** Runs the guide's program. Only the ports of its nodes are replaced. */
+/** Runs the guide's program. Only its list of nodes is replaced. */
 async function startBot(t, { directory, urls }, key) {
   const [, program] = /```js\n(.*?)\n```/su.exec(await readFile(GUIDE, "utf8"));
   assert.ok(program.split("\n").length <= 25);
-  const ports = urls.map((url) => new URL(url).port).join(", ");
-  await writeFile(join(directory, "approver.mjs"), program.replace("7101, 7102, 7103", ports));
+  await writeFile(join(directory, "approver.mjs"), program.replace("[process.env.CHAT_URL]", JSON.stringify(urls)));
   await writeFile(join(directory, "client.mjs"), `export * from "${new URL("../../dist/index.js", import.meta.url)}";`);
   const env = { ...process.env, BOT_KEY: key };
   const bot = spawn(process.execPath, ["approver.mjs"], { cwd: directory, env, stdio: "inherit" });
