@@ -36,9 +36,9 @@ fn read_or_describe(path: &Path, is_hidden: fn(&str) -> bool) -> Result<Vec<u8>,
         Ok(_) => Err(format!("{} is too large: it has more than 1 MiB", path.display())),
         Err(error) if is_hidden(&path.to_string_lossy()) => {
             let folder = std::env::current_dir().ok().filter(|_| path.is_relative());
-            let place = folder.map(|it| format!(" in {}", it.display())).unwrap_or_default();
+            let start = folder.map(|it| format!(" in {}", it.display())).unwrap_or_default();
             Err(format!(
-                "failed to read the file{place}: {error}; its name is not shown because it may be a secret: give the \
+                "failed to read the file{start}: {error}; its name is not shown because it may be a secret: give the \
                  path of a file, not its content"
             ))
         }
