@@ -7376,6 +7376,8 @@ var REQUEST_TIMEOUT_MAX_MS = 6e4;
 var CHECKED_BEFORE_THE_KEY = [400, 401, 405, 413, 415];
 var NODE_SPECIFIC_CODES = ["no_leader", "not_ready", "shutting_down"];
 var TRANSFERS_MAX = 5;
+var UNKNOWN_AUTHORITY = /^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|SELF_SIGNED_CERT|^CERT_SIGNATURE_FAILURE/;
+var INVALID_CERTIFICATE = /^CERT_(HAS_EXPIRED|NOT_YET_VALID)|^ERR_TLS_CERT_ALTNAME_INVALID/;
 var Transport = class {
   /** Whether responses can be read while they arrive. */
   canStream = hasStreamingFetch();
@@ -7468,6 +7470,7 @@ var Transport = class {
     let throttled = 0;
     let pauseMs = 0;
     let last = { detail: "" };
+    const untrustedUrls = /* @__PURE__ */ new Set();
     for (; ; ) {
       throwIfAborted(signal);
       const obstacle = abortReason(request.until) ?? request.check?.();
@@ -7533,6 +7536,15 @@ var Transport = class {
       } else {
         this.#nodes.failed(node, performance.now(), retryAfterMs, this.#random());
       }
+      if (!outcome.retry.isUntrusted) {
+        untrustedUrls.delete(node.url);
+        continue;
+      }
+      untrustedUrls.add(node.url);
+      if (this.#nodes.urls.every((url) => untrustedUrls.has(url))) {
+        const detail = `${node.url}: ${problem.detail}`;
+        throw new QuorateError({ detail, outcome: uncertain ? "unknown" : "not_applied" });
+      }
     }
   }
   async #attempt(node, request, { budgetMs, nodeMs, pollMs }, signal, read2, { moved, copied }) {
@@ -7595,8 +7607,12 @@ var Transport = class {
     } catch (error) {
       throwIfAborted(signal);
       const timedOut = abort.signal.aborted;
-      const problem = { detail: timedOut ? silence : describe(error) + corsHint(node) };
-      return { retry: { problem, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error), timedOut } };
+      const code = networkCodeOf(error);
+      const isUntrusted = UNKNOWN_AUTHORITY.test(code) || INVALID_CERTIFICATE.test(code);
+      const hint = UNKNOWN_AUTHORITY.test(code) ? " (set NODE_EXTRA_CA_CERTS to the path of the cluster's ca.crt)" : corsHint(node);
+      const problem = { detail: timedOut ? silence : describe(error) + hint };
+      const uncertain = isWrite && !isUntrusted && code !== "ECONNREFUSED";
+      return { retry: { problem, retryAfterMs: 0, uncertain, timedOut, isUntrusted } };
     } finally {
       answered.abort();
       if (request.transfer || request.sendsTo !== void 0) {
@@ -7683,9 +7699,9 @@ function retryAfter(headers) {
   const seconds = Number(headers.get("retry-after") ?? 0);
   return Number.isFinite(seconds) ? seconds * 1e3 : 0;
 }
-function wasNeverConnected(error) {
+function networkCodeOf(error) {
   const cause = error instanceof Error ? error.cause : void 0;
-  return cause?.code === "ECONNREFUSED";
+  return typeof cause?.code === "string" ? cause.code : "";
 }
 function corsHint(node) {
   const page = globalThis;
