@@ -17,6 +17,8 @@ pub(crate) struct Relative {
     /// Whether it has taken over from the cluster, and no other cluster wrote backups beside it without `--take-over`.
     /// Of two clusters that ran at the same time, either may be a trial.
     pub(crate) is_successor: bool,
+    /// False for a cluster that ended before its first base, and so left no state to read.
+    pub(crate) has_base: bool,
     pub(super) head: Option<Head>,
     pub(super) succession: Option<Succession>,
     /// The time of the last head or segment, as a successor records it.
@@ -52,6 +54,7 @@ impl Relatives {
             all.push(Relative {
                 is_own: Some(repository.identity.cluster_id.as_str()) == own,
                 is_successor: false,
+                has_base: !bases.is_empty(),
                 succession: repository.succession().await?,
                 written_ms: repository.last_write().await?.map(|it| it.complete_ms),
                 repository,
@@ -96,6 +99,11 @@ impl Relatives {
             }
         }
         lines
+    }
+
+    /// Returns the last successor that has a base, or else the cluster's own repository.
+    pub(crate) fn end(&self) -> Option<&Relative> {
+        self.0.iter().rfind(|it| it.is_own || it.is_successor && it.has_base)
     }
 
     /// Returns whether the last policy of the cluster and its successors had `strict_deletion`.
@@ -223,5 +231,13 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn a_successors_erasures_count_after_the_predecessors_folder_is_gone() {
         assert_eq!(read(&[("b", 200, &[("a", 100)])], false).await.1, 200);
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn the_backups_do_not_end_in_a_successor_without_a_base() {
+        let (mut relatives, _) = read(&[("a", 100, &[]), ("b", 200, &[("a", 100)])], false).await;
+        assert_eq!(relatives.end().map(Relative::id), Some("a"));
+        relatives.0[1].has_base = true;
+        assert_eq!(relatives.end().map(Relative::id), Some("b"));
     }
 }

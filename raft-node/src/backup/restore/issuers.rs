@@ -50,8 +50,7 @@ pub(super) async fn take_newest(
 
 /// Returns the repository in which the backups end, unless that end is what is restored.
 fn later_end<'a>(source: &Source, relatives: &'a Relatives) -> Option<&'a Relative> {
-    let last = relatives.0.iter().rfind(|it| it.is_own || it.is_successor);
-    last.filter(|it| !(it.is_own && source.is_newest()))
+    relatives.end().filter(|it| !(it.is_own && source.is_newest()))
 }
 
 async fn copy_from_end(

@@ -117,6 +117,15 @@ impl Source {
         }
     }
 
+    /// Says which backup of which cluster this is.
+    pub fn describe(&self) -> String {
+        let (name, cluster) = (self.name(), self.cluster_id());
+        match self.kind {
+            Kind::Single(_) => format!("cluster {cluster} from the backup {name}"),
+            Kind::Scheduled(..) => format!("cluster {cluster} from its scheduled backups in {name}"),
+        }
+    }
+
     pub(super) fn cluster_id(&self) -> &str {
         match &self.kind {
             Kind::Single(folder) => &folder.manifest.cluster_id,

@@ -7,6 +7,7 @@
 //! A schedule is stored at once, and the nodes wait. If a related cluster writes after the schedule was set, they wait
 //! for an operator. Otherwise a forgotten copy would take over during the real cluster's next outage.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -163,14 +164,9 @@ impl<S: StateStore> Scheduled<S> {
             tracing::warn!("{why}");
             return Err(awaiting(Predecessor::Writes, refusal.insert(why).clone()));
         }
-        let awaited = related.iter().max_by_key(|it| it.silence_left);
-        if let Some(other) = awaited.filter(|it| !self.consensus.leads() || !is_forced && !it.silence_left.is_zero()) {
-            let why = format!(
-                "cluster {} may still write to the place. The backups begin if it is silent for another {} s",
-                other.cluster_id,
-                other.silence_left.as_secs() + 1
-            );
-            return Err(awaiting(Predecessor::Watched, why));
+        let left = related.iter().map(|it| it.silence_left).max();
+        if let Some(left) = left.filter(|left| !self.consensus.leads() || !is_forced && !left.is_zero()) {
+            return Err(awaiting(Predecessor::Watched, describe_wait(&related, left)));
         }
         self.consensus.catch_up().await.map_err(Failure::local)?;
         if self.backups_row()?.active() != Some(schedule) {
@@ -236,6 +232,23 @@ impl<S: StateStore> Scheduled<S> {
         }
         Ok(related)
     }
+}
+
+/// Names all clusters that do not count as stopped yet, the last writer first. A follower also waits when all have stopped.
+fn describe_wait(related: &[Related], left: Duration) -> String {
+    let mut awaited = Vec::from_iter(related.iter().filter(|it| left.is_zero() || !it.silence_left.is_zero()));
+    awaited.sort_by_key(|it| Reverse(it.head_ms));
+    let mut ids = Vec::from_iter(awaited.iter().map(|it| it.cluster_id.as_str()));
+    ids.dedup();
+    let (subject, verb) = match ids.len() {
+        1 => ("cluster", "it is"),
+        _ => ("the earlier clusters", "they are"),
+    };
+    format!(
+        "{subject} {} may still write to the place. The backups begin if {verb} silent for another {} s",
+        ids.join(", "),
+        left.as_secs() + 1
+    )
 }
 
 fn awaiting(state: Predecessor, why: String) -> Failure {
@@ -336,5 +349,20 @@ mod tests {
         assert_eq!(judge(None, 300, &[(0, 0)]), [40]);
         assert_eq!(judge(None, 341, &[(0, 0), (10, 10), (12, 10)]), [0, 40, 38]);
         assert_eq!(judge(None, -86_400, &[(0, 0), (40, 0)]), [40, 0]);
+    }
+
+    #[test]
+    fn a_wait_names_every_cluster_that_it_is_for() {
+        let related = [("a", 1, 0), ("b", 2, 39), ("c", 3, 38)].map(|(id, head_ms, left_s)| Related {
+            cluster_id: id.to_owned(),
+            folder: id.to_owned(),
+            index: 1,
+            head_ms,
+            silence_left: Duration::from_secs(left_s),
+        });
+        let describe = |related| describe_wait(related, Duration::from_secs(39));
+        assert!(describe(&related[..]).starts_with("the earlier clusters c, b may still write"));
+        assert!(describe(&related[..2]).starts_with("cluster b may still write"));
+        assert!(describe(&related[..]).ends_with("for another 40 s"));
     }
 }

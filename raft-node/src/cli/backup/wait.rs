@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use quorate_cli::cluster::backups::{Predecessor, trial_refusal};
 use quorate_cli::terminal::exit::Failure;
-use quorate_cli::terminal::output::{Output, escape_text};
+use quorate_cli::terminal::output::Output;
 use quorate_cli::terminal::status_line::StatusLine;
 use quorate_client::{Client, Error, wire};
 
@@ -13,6 +13,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const FAILING_MAX: Duration = Duration::from_secs(30);
 /// A restored cluster's wait for its predecessor ends well within this time.
 const WATCH_MAX: Duration = Duration::from_mins(10);
+/// How long the text about that wait stays the same.
+const COUNTDOWN_STEP: Duration = Duration::from_secs(15);
 
 pub(super) enum Progress {
     Done,
@@ -31,6 +33,7 @@ pub(super) async fn until(
     mut judge: impl AsyncFnMut(&wire::BackupSchedule) -> Result<Progress, Failure>,
 ) -> Result<wire::Backups, Failure> {
     let (mut status, began, mut well_at) = (StatusLine::new(output.format()), Instant::now(), Instant::now());
+    let mut countdown = Countdown::default();
     loop {
         let backups = match client.backups().await {
             Err(Error::Unavailable { .. }) if well_at.elapsed() < FAILING_MAX => continue,
@@ -43,7 +46,7 @@ pub(super) async fn until(
                 Some(problem) => Progress::Failing(Failure::unhealthy(describe(problem))),
                 None if began.elapsed() > WATCH_MAX => Progress::Failing(Failure::unhealthy(why.to_owned())),
                 None if takes_over => Progress::Going("taking over the place".to_owned()),
-                None => Progress::Going(format!("{}, also if you interrupt this command", escape_text(why))),
+                None => Progress::Going(countdown.text(why, Instant::now())),
             },
             (None, _) => judge(schedule).await?,
         };
@@ -57,6 +60,23 @@ pub(super) async fn until(
             Progress::Failing(_) => {}
         }
         tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// The text about the wait for a predecessor, and since when it is shown.
+#[derive(Default)]
+struct Countdown(Option<(Instant, String)>);
+
+impl Countdown {
+    /// Returns the node's whole explanation at first, and later only the time that it names.
+    fn text(&mut self, why: &str, now: Instant) -> String {
+        let text = match (&self.0, why.rsplit_once(" for another ")) {
+            (Some((since, shown)), _) if now - *since < COUNTDOWN_STEP => return shown.clone(),
+            (Some(_), Some((_, left))) => format!("the backups begin in {left}"),
+            _ => format!("{why}, also if you interrupt this command"),
+        };
+        self.0 = Some((now, text.clone()));
+        text
     }
 }
 
@@ -88,4 +108,21 @@ fn describe(problem: &wire::BackupProblem) -> String {
         "node {} fails at the {}: {}",
         problem.node, problem.step, problem.detail
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wait_is_explained_once_and_then_counted_down() {
+        let (mut countdown, began) = (Countdown::default(), Instant::now());
+        let mut lines = Vec::from_iter((0..40).map(|second| {
+            let why = format!("wait for another {} s", 40 - second);
+            countdown.text(&why, began + Duration::from_secs(second))
+        }));
+        lines.dedup();
+        let first = "wait for another 40 s, also if you interrupt this command";
+        assert_eq!(lines, [first, "the backups begin in 25 s", "the backups begin in 10 s"]);
+    }
 }

@@ -154,7 +154,8 @@ async fn has_other_admin(client: &Client) -> Result<bool, Failure> {
 }
 
 impl NextSteps {
-    pub(super) fn describe(&self) -> String {
+    /// `has_dir` says whether `init` was given `--dir`, as for several nodes on one machine.
+    pub(super) fn describe(&self, has_dir: bool) -> String {
         let mut text = match &self.admin_link {
             Some(link) => format!("\nMake the first admin with this link. It works once, within 24 hours:\n  {link}"),
             None => format!("\nThe chat is at {}", self.url),
@@ -164,6 +165,9 @@ impl NextSteps {
                 "\n\nThree machines survive the loss of one. Run one line on each further machine, within 24 hours:";
         }
         text.extend(self.join_tokens.iter().map(|token| format!("\n  quorate join {token}")));
+        if has_dir && !self.join_tokens.is_empty() {
+            text += "\nA node on this same machine also needs --dir, --address, --client-port and --peer-port.";
+        }
         if self.has_open_metrics {
             text += METRICS_HINT;
         }

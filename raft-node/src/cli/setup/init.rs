@@ -14,7 +14,7 @@ use raft_node::backup::destination::absolute_place;
 use raft_node::backup::restore::data_dir::Restored;
 use raft_node::backup::restore::inherited::Inherited;
 use raft_node::keys::authority::{self, Authority};
-use raft_node::keys::dir::{CA_CERTIFICATE, CA_KEY, JOINED, MEMBERS, check_data_is_there};
+use raft_node::keys::dir::{CA_CERTIFICATE, CA_KEY, JOINED, MEMBERS, NODE_CERTIFICATE, check_data_is_there};
 use serde::Serialize;
 use serde_json::json;
 use toml::Table;
@@ -101,7 +101,7 @@ impl Init {
                     "the nodes use TLS between them: give --authority with the directory of their ca.crt and ca.key";
                 return Err(Failure::Usage(why.to_owned()));
             }
-            let created = layout.lock().and_then(|_lock| self.create_authority(&layout));
+            let created = layout.lock().and_then(|_lock| self.create_authority(&layout, output));
             created.map_err(Failure::Local)?;
             return output.value(&json!({ "keys_dir": layout.keys }), || layout.adoption_steps());
         }
@@ -186,7 +186,7 @@ impl Init {
             };
             drop(temporary.take());
             let remaining = remaining.as_ref();
-            let mut text = format!("{restored_text}{start}\n{}", steps.describe());
+            let mut text = format!("{restored_text}{start}\n{}", steps.describe(self.machine.dir.is_some()));
             if let Some(remaining) = remaining {
                 let from = self.restore.source().unwrap_or_default();
                 text += &format!("\n\n{}", remaining.describe(from));
@@ -302,20 +302,21 @@ impl Init {
             let _lock = layout.lock()?;
             anyhow::ensure!(!layout.config.exists(), "another command has just set up a node here");
             // After a restore or a recovery, a new authority keeps the former cluster's nodes and tokens out.
-            let earlier_restore = self.restore.source().is_none().then_some(restore::REQUEST);
-            let stale = [CA_KEY, MEMBERS, JOINED].into_iter().chain(earlier_restore);
-            for file in stale.map(|name| layout.keys.join(name)).filter(|file| file.exists()) {
-                fs::remove_file(file)?;
+            let former = [CA_KEY, CA_CERTIFICATE, NODE_CERTIFICATE, MEMBERS, JOINED];
+            Layout::set_aside(former.map(|name| (layout.keys.join(name), None)), output)?;
+            let request = layout.keys.join(restore::REQUEST);
+            if self.restore.source().is_none() && request.exists() {
+                fs::remove_file(request)?;
             }
-            self.create_authority(layout)?;
+            self.create_authority(layout, output)?;
             first.save(layout)?;
             self.restore.note_settings(layout, &self.machine.set)?;
-            layout.install(settings)
+            layout.install(settings, output)
         };
         write().map_err(Failure::Local)
     }
 
-    fn create_authority(&self, layout: &Layout) -> anyhow::Result<()> {
+    fn create_authority(&self, layout: &Layout, output: &Output) -> anyhow::Result<()> {
         let names = [CA_KEY, CA_CERTIFICATE];
         let exists = names.iter().all(|name| layout.keys.join(name).exists());
         match &self.authority {
@@ -328,11 +329,16 @@ impl Init {
                     layout.keys.display()
                 );
                 for name in names {
-                    layout.write(&layout.keys.join(name), fs::read(dir.join(name))?)?;
+                    let (file, content) = (layout.keys.join(name), fs::read(dir.join(name))?);
+                    Layout::set_aside([(file.clone(), Some(&content[..]))], output)?;
+                    layout.write(&file, content)?;
                 }
             }
             None if exists => drop(Authority::open(&layout.keys)?),
-            None => authority::create(&layout.keys)?,
+            None => {
+                Layout::set_aside(names.map(|name| (layout.keys.join(name), None)), output)?;
+                authority::create(&layout.keys)?;
+            }
         }
         layout.create_private_dir(&layout.keys)
     }

@@ -153,7 +153,10 @@ impl Join {
                 applicant.output.warn("temporary_setting", &text);
             }
         }
-        layout.install(settings).map_err(Failure::Local).map_err(resumable)?;
+        layout
+            .install(settings, applicant.output)
+            .map_err(Failure::Local)
+            .map_err(resumable)?;
         Ok(offer.role)
     }
 }
@@ -216,6 +219,9 @@ impl Applicant<'_> {
         };
         // The claim is on the disk first, because the answer may be lost.
         let is_first_attempt = !layout.keys.join(JOINED).exists();
+        if joined(&layout.keys).is_none_or(|earlier| earlier.token != progress.token) {
+            Layout::set_aside([(layout.keys.join(JOINED), None)], self.output).map_err(Failure::Local)?;
+        }
         write(JOINED, &checksum::add_to_json(&json!(progress).to_string()))?;
         let answer = self.ask(Some(addresses)).await;
         if is_first_attempt && matches!(answer, Err(Failure::Detected(409, ..))) {
@@ -223,11 +229,15 @@ impl Applicant<'_> {
         }
         let grant = answer?.0.grant;
         let grant = grant.ok_or_else(|| Failure::unavailable("the cluster's answer has no keys".to_owned()))?;
-        for name in [CA_CERTIFICATE, CA_KEY, HTTPS_CERTIFICATE, NODE_CERTIFICATE, MEMBERS] {
-            match grant.keys.get(name) {
-                Some(text) => write(name, text).map_err(resumable)?,
-                // An earlier node on this machine may have left it.
-                None => drop(std::fs::remove_file(layout.keys.join(name))),
+        let names = [CA_CERTIFICATE, CA_KEY, HTTPS_CERTIFICATE, NODE_CERTIFICATE, MEMBERS];
+        // An earlier node on this machine may have left them.
+        let files = names.map(|name| (layout.keys.join(name), grant.keys.get(name).map(String::as_bytes)));
+        Layout::set_aside(files, self.output)
+            .map_err(Failure::Local)
+            .map_err(resumable)?;
+        for name in names {
+            if let Some(text) = grant.keys.get(name) {
+                write(name, text).map_err(resumable)?;
             }
         }
         Ok(grant)

@@ -103,16 +103,45 @@ impl Layout {
         Ok(self.hand_over(file)?)
     }
 
+    /// Renames the files that exist, so that none is overwritten, and names them in a warning. An earlier cluster's key
+    /// may still be needed, for example for its backups. A file stays if it has the content that is given with it.
+    pub(super) fn set_aside<'a>(
+        files: impl IntoIterator<Item = (PathBuf, Option<&'a [u8]>)>,
+        output: &Output,
+    ) -> anyhow::Result<()> {
+        let (now_s, mut kept) = (jiff::Timestamp::now().as_second(), Vec::new());
+        for (file, new) in files {
+            if !file.exists() || new.is_some_and(|new| fs::read(&file).is_ok_and(|old| old == new)) {
+                continue;
+            }
+            let name_at = |second: i64| {
+                let mut name = file.clone().into_os_string();
+                name.push(format!(".before-{second}"));
+                PathBuf::from(name)
+            };
+            let mut second = now_s;
+            while name_at(second).exists() {
+                second += 1;
+            }
+            fs::rename(&file, name_at(second)).with_context(|| format!("failed to rename {}", file.display()))?;
+            kept.push(name_at(second).display().to_string());
+        }
+        if !kept.is_empty() {
+            let text = format!(
+                "files of an earlier setup are kept as {}: delete them when you no longer need them",
+                kept.join(", ")
+            );
+            output.warn("files_kept", &text);
+        }
+        Ok(())
+    }
+
     /// Writes the configuration file, which completes the setup. The files that it names are copied beside it.
-    pub(super) fn install(&self, mut settings: Table) -> anyhow::Result<()> {
+    pub(super) fn install(&self, mut settings: Table, output: &Output) -> anyhow::Result<()> {
         self.create_private_dir(&self.data)?;
         for (name, path) in file_settings(&mut settings) {
             let (content, file) = (fs::read(&*path)?, self.config.with_file_name(&name));
-            // The key of an earlier cluster may still be needed for its backups.
-            if fs::read(&file).is_ok_and(|old| old != content) {
-                let extension = format!("before-{}", jiff::Timestamp::now().as_second());
-                fs::rename(&file, file.with_extension(extension))?;
-            }
+            Self::set_aside([(file.clone(), Some(&content[..]))], output)?;
             self.write(&file, content)?;
             *path = file.display().to_string();
         }
@@ -186,5 +215,28 @@ impl Drafts {
         let path = format!("{descriptors}/{}", file.as_raw_fd());
         self.0.push(file);
         Ok(path)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_cli::terminal::output::Format;
+
+    use super::*;
+
+    #[test]
+    fn every_replaced_content_is_kept_once() {
+        let (dir, output) = (tempfile::tempdir().unwrap(), Output::new(Format::Json));
+        let file = dir.path().join("ca.key");
+        for content in ["one", "two", "two", "three"] {
+            Layout::set_aside([(file.clone(), Some(content.as_bytes()))], &output).unwrap();
+            fs::write(&file, content).unwrap();
+        }
+        Layout::set_aside([(file.clone(), None)], &output).unwrap();
+        let mut kept = Vec::from_iter(fs::read_dir(dir.path()).unwrap().map(|it| it.unwrap().path()));
+        kept.sort();
+        let contents = Vec::from_iter(kept.iter().map(|it| fs::read_to_string(it).unwrap()));
+        assert_eq!(contents, ["one", "two", "three"]);
+        assert!(!file.exists());
     }
 }

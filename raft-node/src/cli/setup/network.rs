@@ -18,9 +18,11 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// A node's two ports. They stay open until this is dropped, so that the way to them can be tested.
 pub(super) struct Ports {
     pub(super) addresses: Addresses,
-    client: (SocketAddr, TcpListener),
-    peer: (SocketAddr, TcpListener),
+    client: Listening,
+    peer: Listening,
 }
+
+type Listening = (SocketAddr, TcpListener);
 
 impl Ports {
     pub(super) async fn open(host: String, client_port: u16, peer_port: u16, has_tls: bool) -> Result<Self, Failure> {
@@ -30,8 +32,8 @@ impl Ports {
         let own = own.filter(|_| host.parse::<IpAddr>().is_ok() || host == "localhost");
         // Clients may come through any address, unless the node is only for this machine.
         let client_ip = own.filter(IpAddr::is_loopback).unwrap_or_else(any_address);
-        let client = listen((client_ip, client_port).into(), "--client-port").await?;
-        let peer = listen((own.unwrap_or_else(any_address), peer_port).into(), "--peer-port").await?;
+        let peer_ip = own.unwrap_or_else(any_address);
+        let (client, peer) = listen_on_both((client_ip, client_port).into(), (peer_ip, peer_port).into()).await?;
         let in_url = match host.contains(':') {
             true => format!("[{host}]"),
             false => host.clone(),
@@ -126,18 +128,49 @@ fn any_address() -> IpAddr {
     }
 }
 
-async fn listen(addr: SocketAddr, flag: &str) -> Result<(SocketAddr, TcpListener), Failure> {
+/// Tries both ports before it fails, so that one correction is enough.
+async fn listen_on_both(client: SocketAddr, peer: SocketAddr) -> Result<(Listening, Listening), Failure> {
+    let why = match (TcpListener::bind(client).await, TcpListener::bind(peer).await) {
+        (Ok(for_clients), Ok(for_peers)) => return Ok(((client, for_clients), (peer, for_peers))),
+        (Err(one), Err(other)) if [one.kind(), other.kind()] == [ErrorKind::AddrInUse; 2] => format!(
+            "port {} is in use, and so is port {}: stop the programs that `ss -ltnp` names, or give --client-port and \
+             --peer-port",
+            client.port(),
+            peer.port()
+        ),
+        (one, other) => {
+            let one = one.err().map(|error| why_not(client, "--client-port", &error));
+            let other = other.err().map(|error| why_not(peer, "--peer-port", &error));
+            Vec::from_iter(one.into_iter().chain(other)).join("; ")
+        }
+    };
+    Err(Failure::conflict(why))
+}
+
+fn why_not(addr: SocketAddr, flag: &str, error: &std::io::Error) -> String {
     let port = addr.port();
-    let listener = TcpListener::bind(addr).await.map_err(|error| {
-        Failure::conflict(match error.kind() {
-            ErrorKind::AddrInUse => {
-                format!("port {port} is in use: stop the program that `ss -ltnp` names, or give {flag}")
-            }
-            ErrorKind::PermissionDenied => {
-                format!("only root may listen on port {port}: run this as root, or give {flag}")
-            }
-            _ => format!("failed to listen on {addr}: {error}"),
-        })
-    })?;
-    Ok((addr, listener))
+    match error.kind() {
+        ErrorKind::AddrInUse => {
+            format!("port {port} is in use: stop the program that `ss -ltnp` names, or give {flag}")
+        }
+        ErrorKind::PermissionDenied => format!("only root may listen on port {port}: run this as root, or give {flag}"),
+        _ => format!("failed to listen on {addr}: {error}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn the_flags_of_all_taken_ports_are_named_at_once() {
+        let free = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+        let (one, other) = listen_on_both(free, free).await.unwrap();
+        let [first, second] = [&one, &other].map(|it| it.1.local_addr().unwrap());
+        for (client, peer) in [(first, second), (first, free), (free, second)] {
+            let text = listen_on_both(client, peer).await.unwrap_err().text();
+            assert_eq!(text.contains("--client-port"), client != free, "{text}");
+            assert_eq!(text.contains("--peer-port"), peer != free, "{text}");
+        }
+    }
 }

@@ -140,6 +140,7 @@ impl RestoreArgs {
             chosen => chosen?,
         };
         (source.with_deleted, source.is_for_trial) = (self.with_deleted, self.trial);
+        output.note(&format!("restoring {}", source.describe()));
         if let Some(age) = source.recent_write().filter(|_| !self.trial) {
             let text = format!(
                 "the old cluster wrote to the place {} s ago. If any of its nodes still runs, stop ALL of them now: \
@@ -199,7 +200,7 @@ impl RestoreArgs {
     }
 
     fn occupied(&self, layout: &Layout) -> Failure {
-        let [config, data] = [&layout.config, &layout.data].map(|path| path.display());
+        let [config, keys, data] = [&layout.config, &layout.keys, &layout.data].map(|path| path.display());
         let dir = layout.data.parent().unwrap_or(&layout.data).display();
         Failure::conflict(match (NodeDir::is_trial_in(&layout.data), self.trial) {
             (true, _) => {
@@ -209,7 +210,7 @@ impl RestoreArgs {
             (false, false) => format!(
                 "this machine has a node or its data already, and nothing was changed. To try the backups beside it, \
                  add --trial. To replace the cluster, first stop its nodes on ALL machines, or the others go on as a \
-                 second cluster. Then move {config} and {data} away, keep them, and repeat this command"
+                 second cluster. Then move {config}, {keys} and {data} away, keep them, and repeat this command"
             ),
         })
     }
