@@ -48,9 +48,23 @@ fn wrap_notes(text: &str) -> String {
         true => line.replace(' ', NO_BREAK_SPACE),
         false => line.to_owned(),
     };
-    let text: String = text.split_inclusive('\n').map(protect).collect();
+    let text: String = join_sentences(text).split_inclusive('\n').map(protect).collect();
     let wrapped = Command::new("").about(text).help_template("{about}").render_help();
     wrapped.to_string().replace(NO_BREAK_SPACE, " ")
+}
+
+/// Removes the line breaks inside the sentences of notes. Wrapping such lines again would leave single words on a line.
+fn join_sentences(text: &str) -> String {
+    let is_note = |line: &str| !line.is_empty() && !line.starts_with(' ');
+    let (mut joined, mut lines) = (String::new(), text.lines().peekable());
+    while let Some(line) = lines.next() {
+        joined += line;
+        if let Some(next) = lines.peek() {
+            let goes_on = is_note(line) && is_note(next) && !line.ends_with(['.', ':']);
+            joined.push(if goes_on { ' ' } else { '\n' });
+        }
+    }
+    joined
 }
 
 /// Renders the names and summaries of the commands.
@@ -104,5 +118,11 @@ mod tests {
             );
         }
         assert!(!commands.contains("Commands:"), "a command is in no group: {help}");
+    }
+
+    #[test]
+    fn a_sentence_is_wrapped_only_once() {
+        let joined = join_sentences("It ends\nall keys.\nExamples:\n  one\n  two\n\nA\n\nB");
+        assert_eq!(joined, "It ends all keys.\nExamples:\n  one\n  two\n\nA\n\nB");
     }
 }

@@ -149,8 +149,10 @@ pub(crate) fn run() -> ExitCode {
     if !has_endpoints && cli.command.calls_cluster() {
         setup::local::fill_in(&mut cli.global, &output);
     }
+    let is_acting = cli.global.acting.is_some();
     match execute(cli, &output) {
         Ok(()) => ExitCode::SUCCESS,
+        Err(failure) if is_acting => failure.with_hint_about_acting().report(&output),
         Err(failure) => failure.report(&output),
     }
 }

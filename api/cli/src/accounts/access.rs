@@ -175,13 +175,13 @@ async fn end_of_room(
 /// Names the entries of a room that still work, and that the caller cannot end.
 fn note_kept(entries: &[wire::Access], output: &Output) {
     for entry in entries.iter().filter(|entry| !entry.can_end && entry.state != "ended") {
-        let why = match (entry.kind.as_str(), &entry.by) {
-            ("join_rule", _) => "the room is public",
-            ("consumer", Some(_)) => "remove its bot from the room instead",
-            ("check", _) => "an admin can delete it with `quorate check delete NAME`",
-            _ => "ask an admin",
-        };
-        output.note(&format!("you cannot end {}: {why}", entry.id));
+        let id = &entry.id;
+        output.note(&match (entry.kind.as_str(), &entry.by) {
+            ("join_rule", _) => "the room is public, so people can join it without an invitation".to_owned(),
+            ("consumer", Some(_)) => format!("{id} reads the room as long as its bot is a member"),
+            ("check", _) => format!("{id} works until an admin deletes it with `quorate check delete NAME`"),
+            _ => format!("only an admin can end {id}"),
+        });
     }
 }
 

@@ -25,7 +25,14 @@ impl Assistants {
             Self::List => {
                 let list = client.assistants().await?;
                 let columns = ["assistant", "name", "address", "may", "rooms", "last used"];
-                output.table(&list, &columns, || list.assistants.iter().map(row).collect())
+                output.table(&list, &columns, || list.assistants.iter().map(row).collect())?;
+                if list.assistants.is_empty() && client.me().await.is_ok_and(|me| me.user == "root") {
+                    output.note(
+                        "assistants belong to a user, and root has none: `quorate access list --user USER` shows \
+                         those of a user as apps",
+                    );
+                }
+                Ok(())
             }
             Self::Disconnect { assistant } => {
                 client.disconnect_assistant(assistant).await?;

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::{access, dependents};
 use crate::terminal::exit::Failure;
-use crate::terminal::output::Output;
+use crate::terminal::output::{Output, quote_for_shell};
 use crate::terminal::status_line::StatusLine;
 
 const POLL_PAUSE: Duration = Duration::from_millis(500);
@@ -30,6 +30,7 @@ Examples:
 #[derive(Debug, Args)]
 #[command(after_help = HELP)]
 pub struct Remove {
+    /// The person who has left
     user: String,
     /// Keep the passwords, roles and identities that the person has set, as your own grants. Also give an owner to each
     /// room that has no other
@@ -38,7 +39,7 @@ pub struct Remove {
     /// Let others lose what the person has set. A room goes to its longest-standing member
     #[arg(long)]
     no_take_over: bool,
-    /// The new owner of the rooms [default: you]
+    /// The new owner of the rooms, who also joins them. Root cannot own a room, and must name somebody [default: you]
     #[arg(long, value_name = "USER", requires = "take_over")]
     owner: Option<String>,
     /// Only show what would end, and what others would lose
@@ -55,17 +56,25 @@ impl Remove {
         if self.dry_run {
             return preview(&access::of_user(client, &user).await?, &dependents, output);
         }
-        if wanted.take_over.is_none() && !dependents.is_empty() {
+        let lacks_owner = wanted.owner.is_none() && has_rooms(&dependents) && client.me().await?.user == "root";
+        if let Some(why) = missing_choice(wanted.take_over, !dependents.is_empty(), lacks_owner) {
             preview(&[], &dependents, output)?;
-            let text = "nothing was changed, because others depend on this user: pass --take-over or --no-take-over";
-            return Err(Failure::Detected(409, "conflict", text.into()));
+            return Err(Failure::conflict(format!("nothing was changed, because {why}")));
         }
         wanted.user_id = Some(client.user(&user).await?.id);
         let removal = remove(client, &user, &wanted, output).await?;
+        let note_keys = || {
+            dependents
+                .iter()
+                .filter_map(ended_key)
+                .for_each(|line| output.note(&line))
+        };
         if removal.deleted && removal.left.is_empty() {
-            return output.value(&removal, || {
+            output.value(&removal, || {
                 format!("{user} is removed, and nothing is left in their name")
-            });
+            })?;
+            note_keys();
+            return Ok(());
         }
         output.table(&removal, &access::COLUMNS, || {
             removal.left.iter().map(access::row).collect()
@@ -78,8 +87,33 @@ impl Remove {
         };
         output.note(text);
         access::note_staying(&removal.left, output);
+        note_keys();
         Ok(())
     }
+}
+
+fn has_rooms(dependents: &[wire::Dependent]) -> bool {
+    dependents.iter().any(|it| it.kind == "room")
+}
+
+/// Returns what the caller must still choose. `lacks_owner` says that root would get rooms by taking over.
+fn missing_choice(take_over: Option<bool>, has_dependents: bool, lacks_owner: bool) -> Option<&'static str> {
+    match take_over {
+        None if lacks_owner => Some("others depend on this user: pass --take-over --owner USER, or --no-take-over"),
+        None if has_dependents => Some("others depend on this user: pass --take-over or --no-take-over"),
+        Some(true) if lacks_owner => Some("root cannot own a room: add --owner USER"),
+        _ => None,
+    }
+}
+
+/// Says how to replace the entry, if it is a key that the removed person had made for somebody else.
+fn ended_key(it: &wire::Dependent) -> Option<String> {
+    let user = it.user.as_deref().filter(|_| it.kind == "key")?;
+    let name = quote_for_shell(it.name.as_deref().unwrap_or("NAME"));
+    let command = format!("quorate key create {} {name}", quote_for_shell(user));
+    Some(format!(
+        "the key {name} of {user} has ended: make a new one with `{command}`"
+    ))
 }
 
 async fn remove(
@@ -140,6 +174,38 @@ fn preview(own: &[wire::Access], dependents: &[wire::Dependent], output: &Output
         own.iter().map(of_own).chain(dependents.iter().map(of_other)).collect()
     })?;
     dependents::note_counts(dependents, output);
+    if has_rooms(dependents) {
+        output.note("with --take-over, the new owner joins the rooms that have no other owner");
+    }
     access::note_staying(own, output);
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn root_is_asked_for_an_owner_only_if_it_would_get_rooms() {
+        for take_over in [None, Some(true)] {
+            assert!(missing_choice(take_over, true, true).unwrap().contains("--owner USER"));
+        }
+        assert!(!missing_choice(None, true, false).unwrap().contains("--owner"));
+        assert_eq!(missing_choice(Some(false), true, true), None);
+        assert_eq!(missing_choice(Some(true), true, false), None);
+        assert_eq!(missing_choice(None, false, false), None);
+    }
+
+    #[test]
+    fn an_ended_key_comes_with_the_command_for_a_new_one() {
+        let mut it = wire::Dependent::default();
+        (it.kind, it.user, it.name) = ("key".into(), Some("bot".into()), Some("the builds".into()));
+        assert!(
+            ended_key(&it)
+                .unwrap()
+                .ends_with("`quorate key create bot 'the builds'`")
+        );
+        it.kind = "session".into();
+        assert_eq!(ended_key(&it), None);
+    }
 }

@@ -8,14 +8,14 @@ use quorate_client::wire::{
     Blocked, Identity, NotificationPreferences, NotificationSettings, OpenSession, PushDevice, Room, SessionInfo,
     Summary, User, UserRole,
 };
-use quorate_client::{Client, Level, PageFrom};
+use quorate_client::{Client, Error, Level, PageFrom};
 use serde::Serialize;
 use serde_json::Value;
 
 use crate::chat::export::{AtomicFile, check_same_room, lines};
 use crate::pagination;
 use crate::terminal::exit::Failure;
-use crate::terminal::output::Output;
+use crate::terminal::output::{Output, quote_for_shell};
 use crate::terminal::progress::Progress;
 
 /// The largest page size that the API allows.
@@ -52,7 +52,8 @@ struct ExportSummary {
 pub(super) async fn write_zip(client: &Client, user: &str, path: &Path, output: &Output) -> Result<(), Failure> {
     let mut target = AtomicFile::create(path)?;
     output.note("the node reads all messages of the store, which may take some minutes");
-    let bytes = client.export_user(user, target.writer()).await?;
+    let bytes = client.export_user(user, target.writer()).await;
+    let bytes = bytes.map_err(|error| explain_missing(error, user))?;
     target.finish()?;
     let path = path.display().to_string();
     output.value(
@@ -62,7 +63,8 @@ pub(super) async fn write_zip(client: &Client, user: &str, path: &Path, output: 
 }
 
 pub(crate) async fn run(client: Client, name: &str, dir: &Path, output: &Output) -> Result<(), Failure> {
-    let (me, user) = (client.me().await?, client.user(name).await?);
+    let me = client.me().await?;
+    let user = client.user(name).await.map_err(|error| explain_missing(error, name))?;
     let earlier = std::fs::read(dir.join("user.json")).ok();
     let earlier = earlier.and_then(|bytes| serde_json::from_slice::<Value>(&bytes).ok());
     if earlier.is_some_and(|earlier| earlier["user"]["id"] != user.id) {
@@ -118,6 +120,17 @@ pub(crate) async fn run(client: Client, name: &str, dir: &Path, output: &Output)
             written.messages, written.user, written.dir
         )
     })
+}
+
+fn explain_missing(error: Error, user: &str) -> Failure {
+    if error.code() != Some("not_found") {
+        return error.into();
+    }
+    Failure::from(error).with_hint(format!(
+        "a deleted account cannot be exported. While `quorate undo list` shows it, an admin can run `quorate user \
+         undelete {}`, export it, and remove it again. Its password works in between",
+        quote_for_shell(user)
+    ))
 }
 
 /// Fetches the user's private data. The client must be authenticated as that user.
@@ -195,4 +208,22 @@ async fn write_messages(client: &Client, room: &Room, sender: u64, dir: &Path) -
         target.finish()?;
     }
     Ok(written)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::terminal::output::Format;
+    use crate::testing::{client, refusal, serve};
+
+    #[tokio::test]
+    async fn only_a_missing_user_gets_the_hint_to_undelete() {
+        let (dir, output) = (tempfile::tempdir().unwrap(), Output::new(Format::Json));
+        for (status, code) in [(404, "not_found"), (403, "forbidden")] {
+            let client = client(&serve(move |_, _, _| Some(refusal(status, code))).await);
+            let failure = write_zip(&client, "bob", &dir.path().join("zip"), &output).await;
+            let text = failure.unwrap_err().text();
+            assert_eq!(text.contains("`quorate user undelete bob`"), status == 404, "{text}");
+        }
+    }
 }

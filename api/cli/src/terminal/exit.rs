@@ -97,6 +97,17 @@ impl Failure {
         }
     }
 
+    /// Explains the refusal that a command with `--as` gets from a node that enforces accounts.
+    pub fn with_hint_about_acting(self) -> Self {
+        let hint = "--as and QUORATE_AS work only with `--auth open`. Leave them out to act as root on a node's \
+                    machine. To act as a user, leave them out too, and set QUORATE_TOKEN from `quorate login USER` or \
+                    `quorate key create USER NAME`";
+        match self.text().contains("accounts are enforced") {
+            true => self.with_hint(hint.to_owned()),
+            false => self,
+        }
+    }
+
     fn code(&self) -> u8 {
         match self {
             Failure::Client(Error::Invalid(_)) | Failure::Usage(_) => USAGE,
@@ -405,5 +416,14 @@ mod tests {
         assert!(!wants_json(args("quorate frob --output"), None));
         assert!(wants_json(args("quorate frob"), Some("json".into())));
         assert!(!wants_json(args("quorate --output table"), Some("json".into())));
+    }
+
+    #[test]
+    fn only_enforced_accounts_are_blamed_on_as() {
+        let enforced = Failure::Detected(401, "unauthenticated", "accounts are enforced: sign in".into());
+        let explained = enforced.with_hint_about_acting();
+        assert!(explained.text().contains("work only with `--auth open`"));
+        assert_eq!((explained.code(), explained.problem().status), (1, 401));
+        assert_eq!(refused().with_hint_about_acting().text(), refused().text());
     }
 }

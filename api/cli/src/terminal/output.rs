@@ -63,7 +63,7 @@ impl Output {
     }
 
     /// Tells a person how long work is going. Programs that read JSON get nothing.
-    pub(crate) fn note(&self, text: &str) {
+    pub fn note(&self, text: &str) {
         if self.format() != Format::Json {
             let _ = writeln!(std::io::stderr(), "{}", escape_text(text));
         }

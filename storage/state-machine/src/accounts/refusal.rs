@@ -139,7 +139,9 @@ impl AccountRefusal {
             Self::OldPasswordNeeded => {
                 "the policy asks for your old password: use PUT /v1/me/password or `quorate user change-password`"
             }
-            Self::OnlyThroughIssuer => "you sign in through another system, and may not change how you sign in",
+            Self::OnlyThroughIssuer => {
+                "you sign in through another system, and may not change how you sign in or make a key: root can make a key for you"
+            }
             Self::OnlyInPage => "this session may not do that: sign in on the chat page, and do it there",
             Self::SignInInDoubt => {
                 "the password, factor or identity that you have shown was set without a confirmation, so it does not \
