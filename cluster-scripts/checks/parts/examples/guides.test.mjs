@@ -1,4 +1,4 @@
-// Tests the first pages for developers, admins and operators, and the guide to bots. They share one file, because they
+// Tests the first pages for developers, admins and operators, and the guides to bots. They share one file, because they
 // use the same ports and so must run one after the other.
 
 import assert from "node:assert/strict";
@@ -14,6 +14,15 @@ async function openPracticeTerminal(t) {
     PATH=$programs:$PATH
     cd "$(mktemp -d)"`);
   return terminal;
+}
+
+/** Follows the guide to one node. Also returns the terminal's directory. */
+async function openTerminalWithNode(t) {
+  const page = await open("docs/guides/one-node.md");
+  const terminal = await openPracticeTerminal(t);
+  await terminal.enter(page.commands());
+  await terminal.enter(page.commands());
+  return { ...terminal, folder: (await terminal.enter("pwd")).trim() };
 }
 
 test("a developer signs in, sends, follows the feed, and retries at another node", { timeout: 120_000 }, async (t) => {
@@ -64,6 +73,7 @@ test(
     const { enter, shows } = await openPracticeTerminal(t);
     await enter(page.commands());
     await enter(page.commands());
+    await enter(page.commands());
     const status = page.commands();
     const hasVoters = (ids) =>
       eventually(async () => {
@@ -84,6 +94,8 @@ test(
     assert.match(await enter(page.commands()), /, not held/);
 
     assert.match(await enter(page.commands()), /quorate join /);
+    assert.match(await enter(page.commands()), /Is this in the backup/);
+    await hasVoters([1, 5, 6]);
     assert.match(await enter("quorate setting list"), /session-ttl +12h/);
     await enter(`${page.command("kill $(jobs -p)")}; wait`);
     page.end();
@@ -92,21 +104,37 @@ test(
 
 test("the guide's bots post, stream an answer, and read all rooms", { timeout: 120_000 }, async (t) => {
   const page = await open("docs/guides/bot.md");
-  process.env.QUORATE_CLUSTER_DIR = `${process.env.EXAMPLES_CLONE}/bot-guide-cluster`;
-  const [up, alias] = page.commands().split("\n");
-  const withAlias = (commands) => `shopt -s expand_aliases\n${alias}\n${commands}`;
-  t.after(() => run("cluster-scripts/cluster down"));
-  await run(up);
-  assert.match(await run(withAlias(page.commands())), /The build is green/);
+  const { enter, shows, folder } = await openTerminalWithNode(t);
+  assert.match(await enter(page.commands()), /The build is green/);
 
-  const account = page.commands();
-  await page.save();
-  const stopBot = `trap '${page.command("kill $!")}' EXIT\n`;
-  const terminal = start(withAlias(stopBot + account + page.commands()));
-  t.after(() => terminal.interrupt());
-  await terminal.shows('You asked "Is it green?" All tests pass.');
-  await terminal.interrupt();
+  await enter(page.commands());
+  await page.save(folder);
+  // The last command runs until ctrl-c.
+  await enter(`${page.commands().trim()} &`);
+  await shows('You asked "Is it green?" All tests pass.');
+  await enter("kill $!");
 
-  assert.match(await run(withAlias(page.commands())), /The release is out/);
+  assert.match(await enter(page.commands()), /The release is out/);
   page.end();
+});
+
+test("the guide's bot asks with buttons, and gets the press", { ...LONG, timeout: 120_000 }, async (t) => {
+  const page = await open("docs/guides/buttons.md");
+  const { enter, folder } = await openTerminalWithNode(t);
+  const shows = (text) => eventually(async () => (await enter("quorate history expenses")).includes(text), text);
+  await enter(page.commands());
+  await page.save(folder);
+  await enter(page.commands());
+  await shows("ada asks");
+  await enter(page.commands());
+  await shows("Approved by ben");
+  await enter(page.command("kill $!"));
+});
+
+test("a trial of assistants asks them to connect", { ...LONG, timeout: 120_000 }, async (t) => {
+  const page = await open("docs/guides/assistants.md");
+  const { enter } = await openTerminalWithNode(t);
+  page.skip("text");
+  await enter(page.commands());
+  assert.match(await enter("curl -si -X POST $CHAT_URL/mcp"), /www-authenticate: Bearer resource_metadata/);
 });
