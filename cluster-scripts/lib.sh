@@ -226,7 +226,9 @@ show_progress() {
 # build ARGUMENT…: runs `cargo build` with the chosen profile.
 build() {
     command -v cargo >/dev/null 2>&1 || die "no Rust toolchain: install it from https://rustup.rs"
-    (cd -- "$repo" && cargo build --locked --profile "$QUORATE_PROFILE" "$@") ||
+    local makefiles=${MAKEFILES:-}
+    if [[ $QUORATE_PROFILE == dev ]]; then makefiles+=" $repo/cluster-scripts/jemalloc.mk"; fi
+    (cd -- "$repo" && MAKEFILES=$makefiles cargo build --locked --profile "$QUORATE_PROFILE" "$@") ||
         die "the build failed; if a C++ compiler or libclang is missing, cluster-scripts/install-deps installs them"
 }
 
