@@ -148,11 +148,24 @@ python_tools() {
     checksum=$(cksum <<<"$*")
     folder=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/quorate/python-${checksum%% *}
     if [[ ! -e $folder/installed ]]; then
-        { python3 -m venv "$folder" && "$folder/bin/pip" install --quiet --disable-pip-version-check "$@"; } >&2 || return
+        { new_python_environment "$folder" && "$folder/bin/pip" install --quiet --disable-pip-version-check "$@"; } >&2 || return
         touch "$folder/installed"
     fi
     printf '%s' "$folder"
 }
+
+# new_python_environment FOLDER: does what `python3 -m venv` does. It copies pip from an empty environment beside the
+# folder, because installing pip takes several seconds.
+new_python_environment() (
+    checksum=$(python3 -VV | cksum) || exit
+    empty=${1%/*}/empty-python-${checksum%% *}
+    # Two scripts may need it at the same time.
+    mkdir -p -- "$empty" && exec 9<"$empty" && flock 9 || exit
+    [[ -e $empty/installed ]] || { python3 -m venv "$empty" && touch "$empty/installed"; } || exit
+    python3 -m venv --without-pip "$1" && cp -a -- "$empty/lib" "$1" || exit
+    script=$(<"$empty/bin/pip")
+    printf '%s\n' "${script//"$empty"/"$1"}" >"$1/bin/pip" && chmod +x "$1/bin/pip"
+)
 
 # conda_tools PACKAGE…: prints a cached folder with these packages of conda-forge, and creates it if needed. Their
 # dependencies are left out.
