@@ -11,6 +11,9 @@ script_name=checks/$script_name
 parts=$repo/cluster-scripts/checks/parts
 MATRIX_MS_MAX=60000
 
+# The long run keeps the defaults of Node.js, as it keeps those of the nodes.
+if [[ -z ${QUORATE_TEST_LONG:-} ]]; then export NODE_OPTIONS="--require \"$parts/node-flags.cjs\" ${NODE_OPTIONS:-}"; fi
+
 install_only=false
 case $#:${1:-} in
 *:-h | *:--help)
