@@ -58,8 +58,8 @@ find_warnings() {
     return 1
 }
 
-# Many tests mostly wait, so one more runs than there are cores.
-rust_tests() { run_tests default --tests --test-threads $(($(nproc) + 1)) ${rust_filter:+--filterset "$rust_filter"}; }
+# Two more tests run than there are cores. The groups `timing` and `waiting` each take one slot, and use it little.
+rust_tests() { run_tests default --tests --test-threads $(($(nproc) + 2)) ${rust_filter:+--filterset "$rust_filter"}; }
 
 # The program's last crates wait for each other. Torture depends on none of them, so it keeps another core busy.
 program() {
