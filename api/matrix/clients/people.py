@@ -14,6 +14,7 @@ from support import ROOT_TOKEN, TLS, URLS, unique
 
 SERVER = "localhost"
 CLIENT = "/_matrix/client/v3"
+SLIDING_SYNC = "/_matrix/client/unstable/org.matrix.simplified_msc3575/sync"
 CLIENT_V1 = "/_matrix/client/v1"
 LEVELS = {"member": 0, "moderator": 50, "owner": 100}
 

@@ -202,6 +202,20 @@ def test_an_invitation_notifies_and_the_messages_of_its_room_do_not(gateway, ada
     assert phone.receive(last)["counts"] == {"unread": 1}
 
 
+def test_a_room_of_an_ignored_user_notifies_only_when_another_member_invites(nodes, gateway, ada, bob):
+    eve = nodes.user("eve")
+    added, invited, phone = eve.v1.create_room(), room_of(eve, ada), Phone(bob, gateway)
+    eve.add(added, ada)
+    ok(eve.v1.set_role(invited, ada, "moderator"))
+    ok(bob.request("PUT", f"{CLIENT}/user/{bob.id}/account_data/m.ignored_user_list", {"ignored_users": {eve.id: {}}}))
+    ok(eve.request("PUT", f"{added.v1}/members/{bob.name}", {}))
+    ada.say(added, "in a hidden room")
+    ok(eve.matrix.invite(invited, bob))
+    ok(ada.matrix.invite(invited, bob))
+    phone.receive(ada.last_event(invited)["event_id"])
+    assert {(it["type"], it["sender"]) for it in phone.notifications()} == {("m.room.member", ada.id)}
+
+
 def test_the_count_is_the_number_of_unread_rooms(gateway, ada, bob):
     first, second, _ = (room_of(ada, bob) for _ in range(3))
     phone = Phone(bob, gateway)

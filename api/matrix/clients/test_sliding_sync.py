@@ -7,12 +7,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from people import APIS, CLIENT, SERVER, User, ok
+from people import APIS, CLIENT, SERVER, SLIDING_SYNC, User, ok
 
 from local_nodes import WAIT_S, until
 from support import URLS, long, unique
 
-SYNC = "/_matrix/client/unstable/org.matrix.simplified_msc3575/sync"
 STEPS = 100
 SYNC_CHANCE = 0.35
 NAME, MEMBER = "m.room.name", "m.room.member"
@@ -44,7 +43,7 @@ class Connection:
 
     def send(self, **params):
         self.user.url = URLS[(URLS.index(self.user.url) + 1) % len(URLS)]
-        return self.user.request("POST", SYNC, self.request, **params | ({"pos": self.pos} if self.pos else {}))
+        return self.user.request("POST", SLIDING_SYNC, self.request, **params | ({"pos": self.pos} if self.pos else {}))
 
     def sync(self, **params):
         answer = ok(self.send(**params))
@@ -282,8 +281,8 @@ def test_a_subscription_shows_nothing_of_a_foreign_room(ada, bob):
     ],
 )
 def test_a_request_beyond_a_limit_is_refused(ada, request_of, limit):
-    ok(ada.request("POST", SYNC, request_of(limit)))
-    refusal = ada.request("POST", SYNC, request_of(limit + 1))
+    ok(ada.request("POST", SLIDING_SYNC, request_of(limit)))
+    refusal = ada.request("POST", SLIDING_SYNC, request_of(limit + 1))
     assert (refusal.status_code, refusal.json()["errcode"]) == (400, "M_INVALID_PARAM")
 
 
@@ -342,7 +341,7 @@ def test_a_removed_avatar_is_null(ada):
 def test_an_unknown_position_makes_the_client_start_again(ada):
     epoch = Connection(ada).sync()["pos"].partition("_")[0]
     for pos in ("nonsense", f"{epoch}_999999999999.0.0", "s999_1.0.0", ada.sync()["next_batch"]):
-        refusal = ada.request("POST", SYNC, {}, pos=pos)
+        refusal = ada.request("POST", SLIDING_SYNC, {}, pos=pos)
         assert (refusal.status_code, refusal.json()["errcode"]) == (400, "M_UNKNOWN_POS"), pos
 
 

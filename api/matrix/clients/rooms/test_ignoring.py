@@ -5,7 +5,7 @@ from itertools import takewhile
 import pytest
 
 from devices import Device, one_time_keys
-from people import CLIENT, ROOT, SERVER, Room, User, ok
+from people import CLIENT, ROOT, SERVER, SLIDING_SYNC, Room, User, ok
 
 from support import unique
 
@@ -44,16 +44,53 @@ def test_an_invitation_succeeds_and_shows_only_when_the_ignoring_ends(ada, bob, 
 
 
 @apis
-def test_a_hidden_invitation_gives_way_to_that_of_another_member(ada, bob, api):
+def test_another_member_shows_a_hidden_invitation_and_the_room_sees_no_change(ada, bob, api):
     room, cyd = bob.through(api).create_room(), User.create("cyd")
     bob.add(room, cyd)
     ok(bob.through(api).set_role(room, cyd, "moderator"))
     ignore(ada, bob)
     ok(bob.through(api).invite(room, ada))
-    since = ada.sync()["next_batch"]
+    since, before = ada.sync()["next_batch"], (bob.events(room), bob.get(f"{room.v1}/invitations"))
     ok(cyd.through(api).invite(room, ada))
     assert ada.sync(since)["rooms"]["invite"].keys() == {room.id}
     assert invitations(ada) == ([cyd.name], [cyd.id])
+    assert [it["event_id"] for it in bob.events(room)] == [it["event_id"] for it in before[0]]
+    assert bob.get(f"{room.v1}/invitations") == before[1]
+    ignore(ada, bob, cyd)
+    assert invitations(ada) == ([], [])
+
+
+@pytest.mark.parametrize("then", ["role", "withdrawal", "block"])
+def test_an_invitation_of_two_members_behaves_as_that_of_the_second(ada, bob, then):
+    room, cyd = bob.matrix.create_room(), User.create("cyd")
+    bob.add(room, cyd)
+    ok(bob.v1.set_role(room, cyd, "owner"))
+    ignore(ada, bob)
+    ok(bob.v1.invite(room, ada))
+    ok(cyd.v1.set_role(room, ada, "moderator") if then == "role" else cyd.v1.invite(room, ada))
+    since = ada.sync()["next_batch"]
+    if then == "withdrawal":
+        ok(bob.matrix.kick(room, ada))
+        assert left(ada, since) == {room.id}
+        return
+    if then == "block":
+        ok(ada.request("PUT", f"/v1/me/blocked/{bob.name}"))
+    assert invitations(ada) == ([cyd.name], [cyd.id])
+
+
+def test_a_deleted_hidden_room_comes_back_shown_if_the_ignoring_has_ended(ada, bob):
+    room = bob.v1.create_room()
+    ignore(ada, bob)
+    with ada.stream("/v1/stream") as events:
+        next(events)
+        ok(add(bob, room, ada))
+        ok(bob.request("DELETE", room.v1))
+        ok(ada.request("PUT", "/v1/me/data/end", {"value": 1}))
+        assert room.name not in str(list(takewhile(lambda it: it[0] != "data", events)))
+    ignore(ada)
+    [deletion] = [it["deletion"] for it in ROOT.get("/v1/deletions")["deletions"] if it["name"] == room.name]
+    ok(ROOT.request("POST", f"/v1/deletions/{deletion}/undelete", {}))
+    assert listed(ada) == {room.id}
 
 
 def test_the_list_of_blocks_marks_an_ignored_user_until_they_are_blocked(ada, bob):
@@ -87,34 +124,93 @@ def test_a_new_account_with_the_ignored_name_is_not_told_either(ada, bob):
     assert invitations(ada) == ([], [])
 
 
-@pytest.mark.parametrize("way", ["opened", "named", "group chat"])
-def test_a_new_direct_room_has_all_members_and_shows_after_the_ignoring(ada, bob, way):
+def listed(user):
+    """Returns the ids of the user's rooms, which every kind of list must agree on."""
+    rooms = {f"!{it['id']}:{SERVER}" for it in user.get("/v1/rooms")["rooms"]}
+    assert user.sync().get("rooms", {}).get("join", {}).keys() == rooms
+    assert set(user.get(f"{CLIENT}/joined_rooms")["joined_rooms"]) == rooms
+    lists = {"all": {"ranges": [[0, 9]], "timeline_limit": 1, "required_state": []}}
+    assert ok(user.request("POST", SLIDING_SYNC, {"lists": lists})).get("rooms", {}).keys() == rooms
+    return rooms
+
+
+def add(user, room, other):
+    return user.request("PUT", f"{room.v1}/members/{other.name}", {})
+
+
+@pytest.mark.parametrize("way", ["opened", "named", "group chat", "group", "added"])
+def test_a_new_room_has_all_members_and_shows_only_after_the_ignoring(ada, bob, way):
     others = [ada.name, User.create("cyd").name] if way == "group chat" else [ada.name]
     request = {
         "opened": ("PUT", f"/v1/direct/{ada.name}"),
         "named": ("POST", "/v1/rooms", {"room": unique("room"), "kind": "direct", "members": others}),
         "group chat": ("PUT", "/v1/direct", {"users": others}),
+        "group": ("POST", "/v1/rooms", {"room": unique("room"), "kind": "group", "members": others}),
+        "added": ("POST", "/v1/rooms", {"room": unique("room"), "kind": "group"}),
     }[way]
     ignore(ada, bob)
+    since = ada.sync()["next_batch"]
     with ada.stream("/v1/stream") as events:
         next(events)
         made = ok(bob.request(*request))
         room = Room(made["room"], f"!{made['id']}:{SERVER}")
+        if way == "added":
+            assert add(bob, room, ada).status_code == 201
         assert bob.roles(room).keys() == {bob.name, *others}
-        bob.say(room, "Tea?")
+        assert bob.state(room)["m.room.member", ada.id]["membership"] == "join"
+        ok(bob.request("POST", f"{room.v1}/messages", {"text": "Tea?", "mentions": [ada.name]}))
         ok(ada.request("PUT", "/v1/me/data/end", {"value": 1}))
         assert room.name not in str(list(takewhile(lambda it: it[0] != "data", events)))
-        assert ada.get("/v1/rooms")["rooms"] == []
-        joined = ada.sync()["rooms"]["join"][room.id]
-        assert "Tea?" not in str(joined)
-        assert joined["unread_notifications"]["notification_count"] == 0
+        assert listed(ada) == set()
+        answer = ada.sync(since)
+        assert room.id not in str(answer)
         ignore(ada)
-        if way != "opened":
-            bob.say(room, "Coffee?")
         ok(ada.request("PUT", "/v1/me/data/end", {"value": 2}))
         assert room.name in str(list(takewhile(lambda it: it[0] != "data", events)))
-    assert [it["room"] for it in ada.get("/v1/rooms")["rooms"]] == [room.name]
+    assert listed(ada) == {room.id}
+    assert "Tea?" in str(ada.sync(answer["next_batch"])["rooms"]["join"][room.id]["timeline"])
     assert ada.messages(room)[0]["text"] == "Tea?"
+
+
+@pytest.mark.parametrize("way", ["mention", "addition", "invitation", "join", "join in Matrix", "own message"])
+def test_a_hidden_group_shows_when_somebody_else_wants_the_user_there(ada, bob, way):
+    room, cyd = bob.v1.create_room(), User.create("cyd")
+    bob.add(room, cyd)
+    ok(bob.v1.set_role(room, cyd, "moderator"))
+    ignore(ada, bob)
+    for _ in range(2):
+        ok(add(bob, room, ada))
+    cyd.say(room, "Tea?")
+    assert listed(ada) == set()
+    since = ada.sync()["next_batch"]
+    actions = {
+        "mention": lambda: cyd.request("POST", f"{room.v1}/messages", {"text": "Ada?", "mentions": [ada.name]}),
+        "addition": lambda: add(cyd, room, ada),
+        "invitation": lambda: cyd.v1.invite(room, ada),
+        "join": lambda: ada.v1.join(room),
+        "join in Matrix": lambda: ada.matrix.join(room),
+        "own message": lambda: ada.matrix.send(room, "Yes"),
+    }
+    ok(actions[way]())
+    assert listed(ada) == {room.id}
+    assert "Tea?" in str(ada.sync(since)["rooms"]["join"][room.id]["timeline"])
+
+
+def test_a_hidden_membership_tells_neither_of_its_end_nor_keeps_an_earlier_end_from_a_client(ada, bob):
+    known, unknown = bob.v1.create_room(), bob.v1.create_room()
+    bob.add(known, ada)
+    ignore(ada, bob)
+    since = ada.sync()["next_batch"]
+    ok(ada.v1.leave(known))
+    with ada.stream("/v1/stream") as events:
+        next(events)
+        for room in (known, unknown):
+            ok(add(bob, room, ada))
+        ok(bob.v1.kick(unknown, ada))
+        ok(ada.request("PUT", "/v1/me/data/end", {"value": 1}))
+        assert unknown.name not in str(list(takewhile(lambda it: it[0] != "data", events)))
+    assert left(ada, since) == {known.id}
+    assert left(ada) == listed(ada) == set()
 
 
 def left(user, since=None):

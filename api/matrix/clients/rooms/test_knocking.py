@@ -2,9 +2,7 @@
 
 import pytest
 
-from people import APIS, CLIENT, CLIENT_V1, ROOT, User, contents, ok
-
-SLIDING = "/_matrix/client/unstable/org.matrix.simplified_msc3575/sync"
+from people import APIS, CLIENT, CLIENT_V1, ROOT, SLIDING_SYNC, User, contents, ok
 
 
 @pytest.fixture
@@ -20,7 +18,7 @@ def knock(user, room):
 
 def slide(user, **params):
     lists = {"all": {"ranges": [[0, 9]], "timeline_limit": 1, "required_state": []}}
-    return ok(user.request("POST", SLIDING, {"lists": lists}, **params))
+    return ok(user.request("POST", SLIDING_SYNC, {"lists": lists}, **params))
 
 
 @pytest.mark.parametrize("api", APIS)

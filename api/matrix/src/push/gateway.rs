@@ -91,6 +91,9 @@ impl Notification {
         else {
             return Ok(None);
         };
+        // The user may see another inviter than the room's members do.
+        let invitation = own.invitation(id.room)?.filter(|(it, _)| it.event == id.point);
+        let event = invitation.map_or(event, |(_, event)| event);
         if own.has_paused(event.at_ms)? {
             return Ok(None);
         }

@@ -128,8 +128,12 @@ fn find_due(
             let cause = event.id;
             announced.extend(room.announced_by(event)?.map(|event| (cause, event)));
         }
-        for user in users.into_iter().filter(|_| !announced.is_empty()) {
-            checks += announced.len();
+        // Without an event, a hidden invitation may have been shown.
+        if announced.is_empty() {
+            users = BTreeSet::from_iter(activity.members.iter().copied());
+        }
+        for user in users {
+            checks += announced.len().max(1);
             let Some(own) = state.as_user(user)? else { continue };
             let mut pushers = own.pushers(true)?;
             pushers.retain(|pusher| pusher.created_rev < rev);
@@ -137,7 +141,11 @@ fn find_due(
                 continue;
             }
             let recipient = Recipient::new(&own)?;
-            for (cause, event) in &announced {
+            let shown = own
+                .invitation(id)?
+                .filter(|(it, _)| it.shown == Some(Point::before(rev)));
+            let shown = shown.map(|(_, event)| (event.id, event));
+            for (cause, event) in announced.iter().chain(&shown) {
                 if recipient.actions(event, &mut facts)?.is_some() {
                     due.extend(
                         pushers

@@ -108,6 +108,10 @@ pub(crate) struct MatrixMemberRow {
     pub(crate) is_direct: bool,
     /// The revision in which the membership or invitation last came back with its room. No event records that.
     pub(crate) returned: Since<6, Option<Revision>>,
+    /// Whether the user has never been told of this membership, or of the one that has ended last.
+    pub(crate) is_hidden: Since<7, bool>,
+    /// The revision in which a hidden membership or invitation was shown. No event records that.
+    pub(crate) shown: Since<7, Option<Revision>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

@@ -4,8 +4,6 @@
 //! Ignoring in Matrix sets a *secret* block. It refuses nothing, because a refusal would reveal it. What the blocked user
 //! sends is stored as usual, but neither invites, rings nor notifies.
 
-use std::collections::BTreeMap;
-
 use crate::accounts::former_accounts::{self, Spared};
 use crate::accounts::retained;
 use crate::engine::prelude::*;
@@ -99,7 +97,6 @@ pub(crate) fn change<V: View>(
     is_ignoring: bool,
 ) -> Result<bool, Fatal> {
     let (mut made, mut known_count, mut has_all) = (Vec::new(), None, true);
-    let mut ignored_since = BTreeMap::new();
     for mut change @ BlockChange { other, blocked, .. } in wanted {
         let now = blocks_of(&context.read(), other, user)?;
         if now.is_empty() != blocked {
@@ -138,7 +135,6 @@ pub(crate) fn change<V: View>(
             former_accounts::remember_if_deleted(context, other)?;
         } else {
             lift(context, user, other, &now)?;
-            ignored_since.extend(secret_since(&now).map(|rev| (other, rev)));
         }
         if now.iter().any(|(_, row)| row.is_unlisted.0) {
             change.name.clear();
@@ -148,8 +144,8 @@ pub(crate) fn change<V: View>(
     if !made.is_empty() && context.version >= MODERATION_TOOLS {
         context.announce(Change::Blocks(user, &made))?;
     }
-    if !ignored_since.is_empty() {
-        context.announce(Change::IgnoringEnded(user, &ignored_since))?;
+    if made.iter().any(|change| !change.blocked) {
+        context.announce(Change::BlocksEnded(user))?;
     }
     for BlockChange { name, blocked, .. } in made {
         if !name.is_empty() {
@@ -288,6 +284,15 @@ pub(crate) fn hides_rooms_of<V: View + ?Sized>(
     by: UserId,
 ) -> Result<bool, Fatal> {
     Ok(hides_rooms_since(read, sender, by)?.is_some())
+}
+
+/// Returns whether `sender` can show the user `by` a room or an invitation that is hidden from them.
+pub(crate) fn may_show_rooms<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    sender: UserId,
+    by: UserId,
+) -> Result<bool, Fatal> {
+    Ok(!hides_rooms_of(read, sender, by)? && !is_blocked_openly(read, sender, by)?)
 }
 
 /// Returns whether the user has blocked anybody.

@@ -3,6 +3,7 @@
 //! The invitations of a [retained](crate::undo) user keep their rows, but nobody sees them.
 //! An invitation that has [ended](InvitationRow::has_ended) with its inviter keeps its rows too.
 //! So does one that is [hidden](is_hidden) from its user, who ignores the inviter. Everybody else sees it as usual.
+//! If another member invites the user too, the user alone sees it as that member's.
 
 use crate::access::bans;
 use crate::access::roles::RoomAccess;
@@ -11,8 +12,8 @@ use crate::accounts::blocks::BlockChange;
 use crate::accounts::grants::GRANTS;
 use crate::accounts::retained::{self, is_retained};
 use crate::accounts::users;
-use crate::chat::members;
 use crate::chat::push::alerts::{self, Cause};
+use crate::chat::{hiding, members};
 use crate::engine::prelude::*;
 use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::version::{MODERATION, OPAQUE_REFUSALS, SANCTIONS};
@@ -45,6 +46,8 @@ pub struct InvitationRow {
     by_id: Since<7, Option<UserId>>,
     /// The role that the inviter has offered. `None` for the one with which the user would join anyway.
     role: Since<7, Option<Role>>,
+    /// Another inviter, for a user who ignores the first.
+    second_by: Since<7, Option<UserId>>,
 }
 
 impl InvitationRow {
@@ -53,6 +56,29 @@ impl InvitationRow {
             None => Ok(read.user_named(&self.by)?.map(|user| user.id)),
             known => Ok(known),
         }
+    }
+
+    /// Returns whether the user ignores the inviter.
+    fn is_from_ignored<V: View + ?Sized>(&self, read: &Reader<'_, V>, user: UserId) -> Result<bool, Fatal> {
+        let inviter = self.inviter(read)?;
+        inviter.map_or(Ok(false), |inviter| blocks::hides_rooms_of(read, inviter, user))
+    }
+
+    /// Returns the member whom the user sees as the inviter, if that is not the one whom everybody else sees.
+    fn second_inviter<V: View + ?Sized>(&self, read: &Reader<'_, V>, user: UserId) -> Result<Option<UserId>, Fatal> {
+        let Some(second) = self.second_by.0 else {
+            return Ok(None);
+        };
+        Ok((self.is_from_ignored(read, user)? && blocks::may_show_rooms(read, second, user)?).then_some(second))
+    }
+
+    /// Returns the member whom the user sees as the inviter.
+    pub(crate) fn shown_inviter<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        user: UserId,
+    ) -> Result<Option<UserId>, Fatal> {
+        Ok(self.second_inviter(read, user)?.or(self.inviter(read)?))
     }
 
     /// Returns whether the invitation admits nobody, because all access of its inviter has been ended since. Under
@@ -95,21 +121,28 @@ pub(crate) fn is_hidden<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, us
     if !blocks::has_any(read, user)? {
         return Ok(false);
     }
-    let row = read.row(at::Invitation { room, user })?;
-    let inviter = row.map(|row| row.inviter(read)).transpose()?.flatten();
-    inviter.map_or(Ok(false), |inviter| blocks::hides_rooms_of(read, inviter, user))
+    let Some(row) = read.row(at::Invitation { room, user })? else {
+        return Ok(false);
+    };
+    Ok(row.is_from_ignored(read, user)? && row.second_inviter(read, user)?.is_none())
 }
 
-/// Deletes a hidden invitation, if one by the caller would be shown. Otherwise it would keep all others from the user.
-pub(crate) fn delete_if_hidden<V: View>(
+/// Call it when the caller invites a user who is invited already. That shows a hidden invitation as the caller's.
+/// The room's members see no change, as for any repeated invitation.
+pub(super) fn repeat<V: View>(
     context: &mut Context<'_, V>,
-    room: (RoomId, &str),
+    (room, room_name): (RoomId, &str),
     user: UserId,
-) -> Result<bool, Fatal> {
-    let read = context.read();
-    Ok(is_hidden(&read, room.0, user)?
-        && !blocks::hides_rooms_of(&read, context.caller.id, user)?
-        && delete(context, room, user)?)
+) -> Result<(), Fatal> {
+    let (read, key, by) = (context.read(), at::Invitation { room, user }, context.caller.id);
+    if !is_hidden(&read, room, user)? || !blocks::may_show_rooms(&read, by, user)? {
+        return Ok(());
+    }
+    let (row, second_by) = (read.require(key)?, Since(Some(by)));
+    context.put(key, &InvitationRow { second_by, ..row });
+    notify(context, user, room_name.to_owned(), true, false)?;
+    alerts::raise(context, user, room, Cause::Invitation { by })?;
+    context.announce(Change::Shown(room, user))
 }
 
 /// Indexes an invitation by user. The details are in the room's `InvitationRow`.
@@ -175,13 +208,17 @@ impl Rules for Invite {
         if found.kind == RoomKind::Direct {
             return Err(Refusal::FixedMembers { room: room_name }.into());
         }
-        let is_member = read.member(room, named.id, &named.name)?.is_some();
-        if is_member || (now.is_some() && !delete_if_hidden(context, (room, &room_name), named.id)?) {
+        if read.member(room, named.id, &named.name)?.is_some() {
+            hiding::show_as_added(context, (&room_name, &found), &named)?;
+            return Ok(Applied::new(Changed));
+        }
+        if now.is_some() {
+            repeat(context, (room, &room_name), named.id)?;
             return Ok(Applied::new(Changed));
         }
         bans::check_target(context, &room_name, &found, &named)?;
         match has_ended {
-            true => store(context, (room, room_name), named.id)?,
+            true => replace(context, (room, room_name), named.id)?,
             false => create(context, (room, room_name), named.id)?,
         }
         Ok(Applied::new(Changed))
@@ -242,22 +279,29 @@ pub(super) fn create_within_limit<V: View>(
     store(context, (room, room_name), user)
 }
 
-/// Stores an invitation by the caller that is counted and indexed already: a new one, or one that replaces an ended one.
-pub(super) fn store<V: View>(
-    context: &mut Context<'_, V>,
-    (room, room_name): (RoomId, String),
-    user: UserId,
-) -> Result<(), Stop> {
+/// Replaces an ended invitation with one by the caller.
+pub(super) fn replace<V: View>(context: &mut Context<'_, V>, room: (RoomId, String), user: UserId) -> Result<(), Stop> {
+    let (id, was_hidden) = (room.0, is_hidden(&context.read(), room.0, user)?);
+    store(context, room, user)?;
+    if was_hidden && !is_hidden(&context.read(), id, user)? {
+        context.announce(Change::Shown(id, user))?;
+    }
+    Ok(())
+}
+
+/// Stores an invitation by the caller that is counted and indexed already.
+fn store<V: View>(context: &mut Context<'_, V>, (room, room_name): (RoomId, String), user: UserId) -> Result<(), Stop> {
     let row = InvitationRow {
         by: context.caller.name.clone(),
         at_ms: context.wall_ms,
         rev: context.rev,
         by_id: context.since(Some(context.caller.id)),
         role: Since(None),
+        second_by: Since(None),
     };
-    context.put(at::Invitation { room, user }, &row);
     let by = context.caller.id;
     let is_hidden = blocks::hides_rooms_of(&context.read(), by, user)?;
+    context.put(at::Invitation { room, user }, &row);
     notify(context, user, room_name, true, is_hidden)?;
     if !is_hidden {
         alerts::raise(context, user, room, Cause::Invitation { by })?;
@@ -274,6 +318,11 @@ pub(super) fn offer_role<V: View>(
 ) -> Result<(), Fatal> {
     let (mut row, who) = (context.read().require(key)?, &context.caller);
     if context.version >= SANCTIONS && (row.role.0 != role || role.is_some() && row.by_id.0 != Some(who.id)) {
+        // An ignored user must not hide the invitation of another.
+        let read = context.read();
+        if blocks::hides_rooms_of(&read, who.id, key.user)? && !row.is_from_ignored(&read, key.user)? {
+            row.second_by.0 = row.inviter(&read)?;
+        }
         (row.by, row.by_id.0, row.role.0, row.rev) = (who.name.clone(), Some(who.id), role, context.rev);
         context.put(key, &row);
         context.touch(Touched::Invitation { user: key.user });
@@ -454,21 +503,47 @@ pub(crate) fn follow_blocks<V: View>(
     }
     for room in rooms_of(context, user)? {
         let read = context.read();
-        let sender = read.require(at::Invitation { room, user })?.inviter(&read)?;
+        let row = read.require(at::Invitation { room, user })?;
+        let sender = row.inviter(&read)?;
         // One list may end and begin a block of the same user, under two ids.
         let of_sender = changes.iter().filter(|it| Some(it.other) == sender);
-        let Some(change) = of_sender.max_by_key(|it| it.blocked) else {
+        let change = of_sender.max_by_key(|it| it.blocked);
+        if change.is_none() && !changes.iter().any(|it| Some(it.other) == row.second_by.0) {
             continue;
-        };
+        }
         let name = read.room(room)?.name;
-        if change.blocked && !blocks::is_blocked_secretly(&read, change.other, user)? {
-            delete(context, (room, &name), user)?;
+        if let Some(change) = change.filter(|it| it.blocked)
+            && !blocks::is_blocked_secretly(&read, change.other, user)?
+        {
+            if !pass_to_second(context, at::Invitation { room, user }, row)? {
+                delete(context, (room, &name), user)?;
+            }
         } else if context.version >= SANCTIONS && admits(&read, room, user)? {
             let is_shown = !is_hidden(&read, room, user)?;
             notify(context, user, name, is_shown, false)?;
         }
     }
     Ok(())
+}
+
+/// Makes the second inviter the only one. Returns false if there is none whom the user would see.
+fn pass_to_second<V: View>(
+    context: &mut Context<'_, V>,
+    key: at::Invitation,
+    mut row: InvitationRow,
+) -> Result<bool, Fatal> {
+    let read = context.read();
+    if let Some(second) = row.second_by.0.take()
+        && blocks::may_show_rooms(&read, second, key.user)?
+        && let Some(name) = read.name_of(second)?
+    {
+        (row.by, row.by_id.0, row.role.0, row.rev) = (name, Some(second), None, context.rev);
+        context.put(key, &row);
+        context.touch(Touched::Invitation { user: key.user });
+        context.announce(Change::MemberChanged(key.room, key.user))?;
+        return Ok(true);
+    }
+    Ok(false)
 }
 
 /// Ends the invitations of a user who is being deleted. Their rows stay if the user is retained.
@@ -612,8 +687,11 @@ fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<I
         if invitation.has_ended(read)? || (has_blocks && is_hidden(read, room, user)?) {
             return Ok(None);
         }
+        let second = invitation
+            .second_inviter(read, user)?
+            .map(|second| read.name_of(second));
         let InvitationRow { by, at_ms, role, .. } = invitation;
-        let row = read.room(room)?;
+        let (row, by) = (read.room(room)?, second.transpose()?.flatten().unwrap_or(by));
         Ok(Some(Invitation {
             room: row.name,
             kind: row.kind,

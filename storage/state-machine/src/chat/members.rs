@@ -270,7 +270,8 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
         role,
     } = command;
     let room_name = room_name.as_str();
-    let (found, named) = find_target(context, room_name, &user)?;
+    let (mut found, named) = find_target(context, room_name, &user)?;
+    hiding::show_as_added(context, (room_name, &found), &named)?;
     let (read, room) = (context.read(), found.room);
     let (id, user) = (named.id, named.name.clone());
     let now = read.member(room, id, &user)?;
@@ -318,12 +319,13 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
     Restriction::GuestRole.unless(!named.is_guest || wanted == Role::Member)?;
     // Matrix has no way to make somebody a member without their consent.
     let needs_consent = found.is_matrix.0 && !context.caller.is_admin() && context.version >= WRITE_GATE;
-    let is_ignored = added.is_some() && blocks::hides_rooms_of(&read, context.caller.id, id)?;
-    if added.is_some() && (needs_consent || is_ignored || !context.caller.rights.add_members) {
-        if !has_invitation || invitations::delete_if_hidden(context, (room, room_name), id)? {
+    if added.is_some() && (needs_consent || !context.caller.rights.add_members) {
+        if !has_invitation {
             invitations::create(context, (room, room_name.to_owned()), id)?;
         } else if !is_invited {
-            invitations::store(context, (room, room_name.to_owned()), id)?;
+            invitations::replace(context, (room, room_name.to_owned()), id)?;
+        } else {
+            invitations::repeat(context, (room, room_name), id)?;
         }
         if role.is_some() {
             let key = at::Invitation { room, user: id };
@@ -350,16 +352,25 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
             ..now
         },
         None => {
+            let is_hidden = Since(added.is_some() && hides_added_room(context, room, id)?);
+            if is_hidden.0 {
+                found.has_hidden = is_hidden;
+                context.put(at::RoomName { name: room_name }, &found);
+            }
             count_new(context, room_name, found, &mut tail);
             context.put(
                 at::UserRoom {
                     user: id,
                     room: room_name,
                 },
-                &UserRoomRow::new(room),
+                &UserRoomRow { room, is_hidden },
             );
             hidden::begin_stay(context, &found, id)?;
-            new_member_row(context, id, wanted, &tail)
+            let mut member = new_member_row(context, id, wanted, &tail);
+            if is_hidden.0 {
+                hiding::begin_hidden(context, room, &mut member)?;
+            }
+            member
         }
     };
     tail.rev = context.rev;
@@ -372,7 +383,7 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
             role: Some(wanted),
         },
     )?;
-    if now.is_none() {
+    if now.is_none() && !member.is_hidden.0 {
         context.touch(Touched::Joined { room, user: id });
         alerts::raise_added(context, id, room)?;
     }
@@ -385,6 +396,13 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Appl
         created: now.is_none(),
         invited: Since(false),
     }))
+}
+
+/// Returns whether the room begins hidden for a user whom the caller adds. One who sees an invitation knows it already.
+fn hides_added_room<V: View>(context: &Context<'_, V>, room: RoomId, user: UserId) -> Result<bool, Fatal> {
+    let read = context.read();
+    Ok(blocks::hides_rooms_of(&read, context.caller.id, user)?
+        && (!invitations::admits(&read, room, user)? || invitations::is_hidden(&read, room, user)?))
 }
 
 /// Counts a member who joins or comes back. A third one ends a Matrix direct chat.
@@ -443,6 +461,7 @@ pub(crate) fn new_member_row<V: View>(
         wants_all: Since(None),
         level_rev: Since(Revision(0)),
         has_edit_mentions: Since(false),
+        hidden_by: Since(None),
     }
 }
 
@@ -482,15 +501,25 @@ fn remove<V: View>(context: &mut Context<'_, V>, room_name: &str, user: &str) ->
             role: None,
         },
     )?;
-    private_events::record(
-        context,
-        id,
-        PrivateEvent::Left {
-            room: room_name.to_owned(),
-        },
-    )?;
-    context.touch(Touched::Left { room, user: id });
+    tell_of_end(context, (room, room_name), &member)?;
     Ok(Applied::new(Deleted))
+}
+
+/// Tells a user that their membership has ended, unless they never knew of it.
+pub(crate) fn tell_of_end<V: View>(
+    context: &mut Context<'_, V>,
+    (room, room_name): (RoomId, &str),
+    member: &MemberRow,
+) -> Result<(), Fatal> {
+    let user = member.user;
+    if member.hidden_by.0.is_none() {
+        let left = PrivateEvent::Left {
+            room: room_name.to_owned(),
+        };
+        private_events::record(context, user, left)?;
+        context.touch(Touched::Left { room, user });
+    }
+    Ok(())
 }
 
 /// Ends a membership. The calling code must update the user's index of rooms and emit the event. Refuses to remove the

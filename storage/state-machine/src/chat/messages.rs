@@ -262,7 +262,7 @@ pub(crate) fn send<V: View>(
     context.check_conditions(Some(before.rev))?;
     let is_shown_again = found.has_hidden.0 && has_new_message(context, room, &before, &messages)?;
     if is_shown_again {
-        hiding::show_to_all(context, &room_name, found)?;
+        hiding::show_before(context, (&room_name, found), &messages)?;
         before = context.read().tail(room)?;
     }
 

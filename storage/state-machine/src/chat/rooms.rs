@@ -25,7 +25,7 @@ use crate::accounts::users::{patch, patch_attributes};
 use crate::chat::posting;
 use crate::chat::push::alerts;
 use crate::chat::refusal::ChatRefusal;
-use crate::chat::{invitations, members};
+use crate::chat::{hiding, invitations, members};
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
 use crate::engine::version::{MEMBERS_MAY, MODERATION, ONE_TOPIC, OPAQUE_REFUSALS, UNDO, VERSION_FIRST, WRITE_GATE};
@@ -347,20 +347,10 @@ fn create<V: View>(
         return Err(Refusal::ReservedName { name }.into());
     }
     let mut members = first_members(context, kind, others)?;
-    let mut invited = match context.caller.rights.add_members || kind == RoomKind::Direct {
+    let invited = match context.caller.rights.add_members || kind == RoomKind::Direct {
         true => Vec::new(),
         false => members.split_off(1),
     };
-    // Those who ignore the caller are only invited. A direct room begins hidden for them instead.
-    if kind != RoomKind::Direct && !blocks::ever_blocked_ids(&context.read(), context.caller.id)?.is_empty() {
-        for member in std::mem::take(&mut members) {
-            if !blocks::hides_rooms_of(&context.read(), context.caller.id, member.1)? {
-                members.push(member);
-            } else {
-                invited.push(member);
-            }
-        }
-    }
     // Check the invitations together, so that a list that can never fit is not told to try again.
     let count = invited.len() as u64;
     quota::after(
@@ -430,7 +420,7 @@ fn insert_with_id<V: View>(
         }
     }
     let mut hidden_from = BTreeSet::new();
-    if kind == RoomKind::Direct && !blocks::ever_blocked_ids(&context.read(), context.caller.id)?.is_empty() {
+    if members.len() > 1 && !blocks::ever_blocked_ids(&context.read(), context.caller.id)?.is_empty() {
         for (_, user, _) in members {
             hidden_from.extend(blocks::hides_rooms_of(&context.read(), context.caller.id, *user)?.then_some(*user));
         }
@@ -493,9 +483,11 @@ fn insert_with_id<V: View>(
     authors::record(context, room, None, &row)?;
     context.put(at::RoomTail { room }, &tail);
     for (user_name, user, role) in members {
-        let is_hidden = Since(hidden_from.contains(user));
         let mut member = members::new_member_row(context, *user, *role, &tail);
-        member.is_hidden = is_hidden;
+        if hidden_from.contains(user) {
+            hiding::begin_hidden(context, room, &mut member)?;
+        }
+        let is_hidden = member.is_hidden;
         context.put(at::Member { room, user: user_name }, &member);
         context.put(
             at::UserRoom {

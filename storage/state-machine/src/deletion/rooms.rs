@@ -57,8 +57,8 @@ pub(crate) fn remove<V: View>(context: &mut Context<'_, V>, room: RoomId, name: 
         .state
         .scan(&members.start, &members.end, false, MEMBERSHIPS_ENDED_MAX + 1)?;
     for (_, value) in members.iter().take(MEMBERSHIPS_ENDED_MAX) {
-        let MemberRow { user, .. } = MemberRow::from_bytes(value).map_err(Fatal::from)?;
-        unlist(context, room, name, user)?;
+        let member = MemberRow::from_bytes(value).map_err(Fatal::from)?;
+        unlist_member(context, room, name, &member)?;
     }
     close(context, room, name, members.len() > MEMBERSHIPS_ENDED_MAX)?;
     Ok(delete_contents(context, room)?)
@@ -68,6 +68,20 @@ pub(crate) fn remove<V: View>(context: &mut Context<'_, V>, room: RoomId, name: 
 pub(crate) fn remove_retained<V: View>(context: &mut Context<'_, V>, room: RoomId, name: &str) -> Result<(), Fatal> {
     let has_more_members = undo::members::retain_of_room(context, room, undo::members::STEP_MEMBERS_MAX)?;
     close(context, room, name, has_more_members)
+}
+
+/// Like [`unlist`], but tells nobody who never knew of the room.
+pub(crate) fn unlist_member<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    name: &str,
+    &MemberRow { user, hidden_by, .. }: &MemberRow,
+) -> Result<(), Fatal> {
+    if hidden_by.0.is_none() {
+        return unlist(context, room, name, user);
+    }
+    context.delete(at::UserRoom { user, room: name });
+    Ok(())
 }
 
 /// Takes a deleted room off a member's list, and tells the member.

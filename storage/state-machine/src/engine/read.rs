@@ -313,6 +313,7 @@ mod tests {
             wants_all: Since(None),
             level_rev: Since(Revision(0)),
             has_edit_mentions: Since(false),
+            hidden_by: Since(None),
         };
         let mut memory = Memory::new();
         let key = at::Member { room, user: "a" }.encode(space);

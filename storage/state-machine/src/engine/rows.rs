@@ -346,7 +346,7 @@ pub(crate) struct MemberRow {
     pub(crate) delivered: Since<4, Seq>,
     /// The revision of the member's last explicit receipt.
     pub(crate) receipt_rev: Since<4, Revision>,
-    /// Whether the member has hidden this direct room from their lists and their feed.
+    /// Whether the room is left out of the member's lists and their feed.
     pub(crate) is_hidden: Since<5, bool>,
     /// The original `joined_rev` of a membership that has come back after a deletion.
     pub(crate) first_joined_rev: Since<6, Option<Revision>>,
@@ -362,6 +362,8 @@ pub(crate) struct MemberRow {
     pub(crate) scheduled_count: Since<6, u64>,
     /// Bit `n` is set if the message at `scheduled_count - n` is such a message. Earlier ones count as unread.
     pub(crate) scheduled_bits: Since<6, u64>,
+    /// The ignored user who has made them a member, as long as the room has never been shown to them.
+    pub(crate) hidden_by: Since<7, Option<UserId>>,
 }
 
 impl MemberRow {
@@ -389,11 +391,6 @@ pub(crate) struct UserRoomRow {
 }
 
 impl UserRoomRow {
-    pub(crate) fn new(room: RoomId) -> Self {
-        let is_hidden = Since(false);
-        Self { room, is_hidden }
-    }
-
     /// Decodes the row and returns its room, unless the user has hidden it.
     pub(crate) fn listed_room(bytes: &[u8]) -> Result<Option<RoomId>, DecodeError> {
         Self::from_bytes(bytes).map(|row| (!row.is_hidden.0).then_some(row.room))

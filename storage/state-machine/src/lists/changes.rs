@@ -3,8 +3,6 @@
 //! A change is followed at once, in the command's revision. A new one does not compile until [`mirror::follow`] says what
 //! Matrix clients see of it.
 
-use std::collections::BTreeMap;
-
 use crate::access::history::MatrixMemberRow;
 use crate::access::room_state::TimelineRow;
 use crate::accounts::blocks::BlockChange;
@@ -36,8 +34,8 @@ pub(crate) enum Change<'a> {
     BotEnded(UserId),
     /// The user has blocked or unblocked others.
     Blocks(UserId, &'a [BlockChange]),
-    /// The user has ended secret blocks of these users. Each began in the given revision.
-    IgnoringEnded(UserId, &'a BTreeMap<UserId, Revision>),
+    /// Some of those changes were ends of blocks. It follows `Blocks`.
+    BlocksEnded(UserId),
     /// The user is suspended from now on, or is no longer.
     SuspensionChanged(UserId, bool),
     /// The sessions of a deleted user have ended.
@@ -59,6 +57,8 @@ pub(crate) enum Change<'a> {
     BeforeMemberRead((RoomId, &'a str), UserId),
     /// The user's membership, role, invitation or ban has changed.
     MemberChanged(RoomId, UserId),
+    /// The user now learns of their membership or invitation, which was hidden. The others see no change.
+    Shown(RoomId, UserId),
     /// The caller has removed or banned this member. It follows `MemberChanged`.
     MemberRemoved(RoomId, UserId),
     /// A membership is about to move to its user's new name.
@@ -108,7 +108,7 @@ impl Change<'_> {
             Self::UserCreated(_)
                 | Self::BotEnded(_)
                 | Self::Blocks(..)
-                | Self::IgnoringEnded(..)
+                | Self::BlocksEnded(..)
                 | Self::SuspensionChanged(..)
                 | Self::UserDeleted(_)
                 | Self::UserErased(_)
@@ -158,7 +158,7 @@ impl<V: View> Context<'_, V> {
         match change {
             Change::BotEnded(user) => bots::delete_group(self, user)?,
             Change::Blocks(user, changes) => invitations::follow_blocks(self, user, changes)?,
-            Change::IgnoringEnded(user, since) => hiding::show_after_ignoring(self, user, since)?,
+            Change::BlocksEnded(user) => hiding::show_after_ignoring(self, user)?,
             Change::SuspensionChanged(user, is_suspended) => hooks::set_suspended(self, user, is_suspended)?,
             Change::SessionEnded(key, ..) => push::remove_of_session(self, key.user, key.began)?,
             Change::DeletedMemberBanned(room, user) => undo::members::cancel_return(self, room, user)?,

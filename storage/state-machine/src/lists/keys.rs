@@ -74,6 +74,7 @@ use crate::chat::files::{
     DroppedRoomRow, FileMessageRow, FileRoomRow, FileRow, ReleasedRow, RemovedFileRow, RoomFileRow, UnreferencedRow,
     UsageRow,
 };
+use crate::chat::hiding::HiddenRoomsRow;
 use crate::chat::history::periods::PeriodsRow;
 use crate::chat::history::times::BackdatedRow;
 use crate::chat::invitations::{InvitationBoundRow, InvitationCountRow, InvitationRow, UserInvitationRow};
@@ -443,6 +444,9 @@ keys! {
     UserInvitation { user: UserId, room: RoomId } = 0x1a, UserInvitationRow = 57, User;
     /// Marks that `user` has blocked `other`.
     Blocked { user: UserId, other: UserId } = 0x1b, BlockedRow = 58, User;
+    /// The rooms to which users whom `user` ignores have added them.
+    #[doc(hidden)]
+    HiddenRooms { user: UserId } = 385, HiddenRoomsRow, User;
     /// Marks a user who has ever been blocked.
     Shunned { user: UserId } = 0x1c, EverBlockedRow = 59, User;
     /// The direct room of two people. `one` has the lower id.

@@ -93,8 +93,11 @@ pub(crate) fn follow<V: View>(context: &mut Context<'_, V>, change: Change<'_>) 
         Change::DeletedMemberBanned(..) => Ok(()),
         Change::MembersReturned => enable::continue_backfill(context),
         Change::Blocks(user, changes) => ignoring::follow_blocks(context, user, changes),
-        // Matrix clients list hidden rooms too.
-        Change::IgnoringEnded(..) => Ok(()),
+        Change::Shown(room, user) => {
+            Timeline::open(context, room)?.map_or(Ok(()), |mut timeline| timeline.set_hidden(user, false))
+        }
+        // `Shown` follows for each room.
+        Change::BlocksEnded(_) => Ok(()),
         Change::BotEnded(_) | Change::SuspensionChanged(..) | Change::BeforeMemberRead(..) => Ok(()),
     }
 }
@@ -461,7 +464,8 @@ impl<V: View> Timeline<'_, '_, V> {
             return Ok(());
         };
         let is_matrix = !self.row.is_native;
-        let role = read.member(room, user, &account.name)?.map(|member| member.role);
+        let member = read.member(room, user, &account.name)?;
+        let role = member.map(|member| member.role);
         let ban = read.row(at::Ban { room, user })?;
         let ban = ban.filter(|ban| ban.expires_ms.is_none_or(|end| end > self.context.now_ms()));
         let is_invited = read.row(at::Invitation { room, user })?.is_some() && !is_retained(&read, user)?;
@@ -487,6 +491,10 @@ impl<V: View> Timeline<'_, '_, V> {
             self.put_member(user, membership, content)?;
             self.sender = actor;
         }
+        let was_hidden = was == membership && before.is_some_and(|row| row.is_hidden.0);
+        if member.is_some_and(|member| member.hidden_by.0.is_some() != was_hidden) {
+            self.set_hidden(user, !was_hidden)?;
+        }
         if let Some(end_ms) = ban.and_then(|ban| ban.expires_ms) {
             timers::set_invisible(self.context, end_ms, Expiring::Ban(room, user))?;
         }
@@ -498,6 +506,22 @@ impl<V: View> Timeline<'_, '_, V> {
             None if !is_matrix => self.mirror_role(user, Role::Member, is_matrix),
             _ => Ok(()),
         }
+    }
+
+    /// Hides the user's membership from their own clients, or shows them their membership or invitation.
+    fn set_hidden(&mut self, user: UserId, is_hidden: bool) -> Result<(), Fatal> {
+        let room = self.room;
+        let key = at::MatrixMember { user, room };
+        let Some(mut row) = self.context.read().row(key)? else {
+            return Ok(());
+        };
+        (row.is_hidden.0, row.shown.0) = (is_hidden, (!is_hidden).then_some(self.rev));
+        self.context.put_invisible(key, &row);
+        // A sync that cannot use the journal finds the room by this revision.
+        self.row.keys_rev = self.rev;
+        let is_joined = row.membership == Membership::Join;
+        self.store(Touched::MatrixMember { room, user, is_joined });
+        Ok(())
     }
 
     /// Takes the role of a member whom the caller has removed from a Matrix room, if the caller may.

@@ -282,6 +282,8 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
                 first_seq: first_seq_from(&read, room, &read.tail(room)?, first)?,
             });
         }
+        let was_hidden = before.is_some_and(|row| row.is_hidden.0);
+        let is_same_or_over = was(membership) || matches!(membership, Membership::Leave | Membership::Ban);
         let row = MatrixMemberRow {
             membership,
             event,
@@ -290,13 +292,15 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
                 ..stay
             }),
             departed: match (was(Membership::Join) || was(Membership::Invite), membership) {
-                (true, Membership::Leave | Membership::Ban) => Some(event),
+                (true, Membership::Leave | Membership::Ban) if !was_hidden => Some(event),
                 _ => before.and_then(|before| before.departed),
             },
             is_forgotten: matches!(membership, Membership::Leave | Membership::Ban)
                 && before.is_some_and(|row| row.is_forgotten),
             is_direct: self.row.is_native && read.room(room)?.kind == RoomKind::Direct,
             returned: before.map(|before| before.returned).unwrap_or_default(),
+            is_hidden: Since(was_hidden && is_same_or_over),
+            shown: Since(before.filter(|_| is_same_or_over).and_then(|before| before.shown.0)),
         };
         if let Some(invited) = before.filter(|_| was(Membership::Invite)) {
             self.record_invitation(user, invited.event, event)?;

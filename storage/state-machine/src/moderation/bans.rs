@@ -10,7 +10,6 @@ use crate::accounts::former_accounts::{self, Spared};
 use crate::accounts::{blocks, retained};
 use crate::chat::{invitations, members};
 use crate::engine::prelude::*;
-use crate::engine::private_events::{self, PrivateEvent};
 use crate::engine::version::MODERATION;
 use crate::entity::RoomKind;
 use crate::lists::refusals::matrix::MatrixRefusal;
@@ -150,12 +149,11 @@ pub(crate) fn set<V: View>(
     if retained.is_some() && is_banned {
         context.announce(Change::DeletedMemberBanned(room, user))?;
     }
-    if member.is_some() && is_banned {
+    if let Some(member) = member.filter(|_| is_banned) {
         members::end_membership(context, room, &room_name, &name, found.is_matrix.0)?;
         context.announce(Change::MemberRemoved(room, user))?;
         context.delete(at::UserRoom { user, room: &room_name });
-        private_events::record(context, user, PrivateEvent::Left { room: room_name })?;
-        context.touch(Touched::Left { room, user });
+        members::tell_of_end(context, (room, &room_name), &member)?;
     }
     let banned = is_banned;
     if !are_private(&context.read(), found.is_matrix.0)? {

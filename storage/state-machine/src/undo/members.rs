@@ -3,6 +3,7 @@
 
 use crate::access::levels;
 use crate::access::stays::{Bound, History};
+use crate::accounts::blocks;
 use crate::chat::history::hidden;
 use crate::chat::members;
 use crate::chat::receipts::ReadState;
@@ -87,7 +88,7 @@ pub(crate) fn retain_of_room<V: View>(context: &mut Context<'_, V>, room: RoomId
             room: name,
         })?;
         if listed.is_some_and(|listed| listed.room == room) {
-            rooms::unlist(context, room, name, member.user)?;
+            rooms::unlist_member(context, room, name, &member)?;
         }
     }
     if let Some((last, _)) = rows.last() {
@@ -299,7 +300,13 @@ fn restore<V: View>(
         hidden::hide_since(context, (name, found), user, since)?;
         (member.joined_seq, member.read.0, member.read_count) = (tail.last_seq, tail.last_seq, tail.count);
     }
-    let is_hidden = Since(member.is_hidden.0 && found.has_hidden.0);
+    // The ignoring that has hidden the room may have ended meanwhile.
+    let is_ignored = member
+        .hidden_by
+        .0
+        .map(|by| blocks::is_blocked(&context.read(), by, user));
+    let is_hidden = Since(member.is_hidden.0 && found.has_hidden.0 && is_ignored.transpose()? != Some(false));
+    member.hidden_by.0 = member.hidden_by.0.filter(|_| is_hidden.0);
     member.first_joined_rev = Since(Some(member.member_since()));
     (member.joined_rev, member.is_hidden) = (Since(context.rev), is_hidden);
     members::count_new(context, name, found, &mut tail);

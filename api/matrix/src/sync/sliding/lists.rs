@@ -150,7 +150,7 @@ fn shown_as(state: &Snapshot<'_>, listed: ListedRoom, ignored: &Ignored) -> Resu
     if listed.is_joined || ignored.ids().is_empty() {
         return Ok(Some(listed.membership));
     }
-    let Some(own) = state.membership(listed.room)? else {
+    let Some(own) = state.membership(listed.room)?.filter(|own| own.is_waiting()) else {
         return Ok(None);
     };
     let is_ignored = ignored.has(&state.own_member_event(listed.room, &own)?.sender);

@@ -135,7 +135,8 @@ impl Content {
         room: RoomId,
         invitation: &InvitationRow,
     ) -> Result<Self, Fatal> {
-        let inviter = invitation.inviter(read)?.map(|user| Person::find(read, user));
+        let inviter = invitation.shown_inviter(read, reader)?;
+        let inviter = inviter.map(|user| Person::find(read, user));
         let sender = inviter
             .transpose()?
             .flatten()

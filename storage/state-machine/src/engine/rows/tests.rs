@@ -109,6 +109,7 @@ fn member(muted: bool) -> MemberRow {
         wants_all: Since(None),
         level_rev: Since(Revision(0)),
         has_edit_mentions: Since(false),
+        hidden_by: Since(None),
     }
 }
 
@@ -305,7 +306,8 @@ fn rows() {
     );
     golden(tail(), "1501010203040506");
     golden(member(false), "16010102020304");
-    golden(UserRoomRow::new(RoomId(5)), "170105");
+    let (room, is_hidden) = (RoomId(5), Since(false));
+    golden(UserRoomRow { room, is_hidden }, "170105");
     golden(
         message(Some("hi")),
         "1801fb2c0102fb2d01010701610474657874010163010401027b7d01026869010500",

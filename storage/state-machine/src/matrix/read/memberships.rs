@@ -37,6 +37,10 @@ impl Snapshot<'_> {
         let Some(own) = self.member_row(room)? else {
             return Ok(false);
         };
+        // The client has seen this invitation as that of another member.
+        if own.shown.0.is_some() && (own.membership == Membership::Invite || own.departed >= Some(start)) {
+            return Ok(false);
+        }
         let mut next = Some(own.event);
         for _ in 0..IGNORED_EVENTS_MAX {
             let Some(point) = next else { return Ok(true) };

@@ -18,7 +18,7 @@ use super::{Event, Snapshot};
 use crate::access::content::ContentReader;
 use crate::access::event_ids::{EventId, Point};
 use crate::access::event_kinds::{AVATAR, CANONICAL_ALIAS, CREATE, ENCRYPTION, JOIN_RULES, MEMBER, NAME, TOPIC};
-use crate::access::history::{MatrixRoomRow, Membership};
+use crate::access::history::{MatrixMemberRow, MatrixRoomRow, Membership};
 use crate::access::room_state::{parse, state_event};
 use crate::access::rooms::takes_knocks;
 use crate::access::stays::History;
@@ -76,6 +76,9 @@ pub struct OwnMembership {
     /// The last return of the caller's membership or invitation with its room. It has no event.
     #[doc(hidden)]
     pub returned: Option<Point>,
+    /// The point from which a membership or an invitation that was hidden from the caller is shown. It has no event.
+    #[doc(hidden)]
+    pub shown: Option<Point>,
     /// The event that last ended the caller's membership or invitation. A ban of an outsider is no such event.
     pub departed: Option<Point>,
     pub is_forgotten: bool,
@@ -92,7 +95,7 @@ impl OwnMembership {
 }
 
 impl Snapshot<'_> {
-    /// Returns `None` also for an invitation that is hidden from the caller.
+    /// In place of a membership or an invitation that is hidden from the caller, returns what they had before.
     pub fn membership(&self, room: RoomId) -> Result<Option<OwnMembership>, Fatal> {
         let Some(row) = self.member_row(room)? else {
             return Ok(None);
@@ -104,12 +107,13 @@ impl Snapshot<'_> {
             Some(deletion) if is_present => (Membership::Leave, Point::first_event(deletion.rev)),
             _ => (row.membership, row.event),
         };
-        if membership == Membership::Invite && invitations::is_hidden(&self.read, room, self.who.id)? {
-            return Ok(None);
+        let is_invited = membership == Membership::Invite;
+        if row.is_hidden.0 || (is_invited && invitations::is_hidden(&self.read, room, self.who.id)?) {
+            return self.earlier_departure(room, &row);
         }
         let stay = row.stay.filter(|_| !row.is_forgotten);
         let returned = row.returned.0.max(of_room.backfilled.0);
-        let returned = returned.filter(|_| is_present).map(Point::before);
+        let [returned, shown] = [returned, row.shown.0].map(|rev| rev.filter(|_| is_present).map(Point::before));
         Ok(Some(OwnMembership {
             membership,
             event,
@@ -118,26 +122,56 @@ impl Snapshot<'_> {
             } else {
                 Some(event)
             },
-            joined: stay.and_then(|stay| returned.max(Some(stay.joined))),
-            returned,
+            joined: stay.and_then(|stay| returned.max(shown).max(Some(stay.joined))),
+            returned: returned.max(shown.filter(|_| is_invited)),
+            shown,
             member_since: stay.map(|stay| stay.began.0.unwrap_or(stay.joined)),
             is_forgotten: row.is_forgotten,
             is_direct: row.is_direct,
         }))
     }
 
+    /// Returns the caller's last departure from the room. A client that has missed it still shows the room.
+    fn earlier_departure(&self, room: RoomId, row: &MatrixMemberRow) -> Result<Option<OwnMembership>, Fatal> {
+        let Some(point) = row.departed else { return Ok(None) };
+        // Pruning may have removed the event.
+        let stored = self.read.unrestricted().row(at::Timeline { room, point })?;
+        Ok(stored.map(|_| OwnMembership {
+            membership: Membership::Leave,
+            event: point,
+            departed: Some(point),
+            joined: None,
+            returned: None,
+            shown: None,
+            member_since: None,
+            is_forgotten: true,
+            is_direct: false,
+        }))
+    }
+
+    /// Returns the caller's invitation to the room and its member event, unless it is hidden.
+    #[doc(hidden)]
+    pub fn invitation(&self, room: RoomId) -> Result<Option<(OwnMembership, Event)>, Fatal> {
+        let own = self
+            .membership(room)?
+            .filter(|own| own.membership == Membership::Invite);
+        own.map(|own| Ok((own, self.own_member_event(room, &own)?))).transpose()
+    }
+
     /// Returns the caller's current member event, which the caller may always read.
     pub fn own_member_event(&self, room: RoomId, own: &OwnMembership) -> Result<Event, Fatal> {
         let Some(deletion) = self.read.require(at::MatrixRoom { room })?.deleted else {
-            let row = self
+            let mut row = self
                 .read
                 .unrestricted()
                 .require(at::Timeline { room, point: own.event })?;
+            let second_inviter = self.second_inviter(room, own, row.sender)?;
+            row.sender = second_inviter.unwrap_or(row.sender);
             // Anybody can ban anybody from a room, so the reason would be a way around a block.
             let is_removal = matches!(own.membership, Membership::Leave | Membership::Ban);
             let hides_reason = is_removal && blocks::is_blocked(&self.read, row.sender, self.who.id)?;
             let mut event = self.inline_event(room, own.event, row)?;
-            if hides_reason {
+            if hides_reason || second_inviter.is_some() {
                 event.content = json!({ "membership": own.membership.word() }).to_string();
             }
             return Ok(event);
@@ -146,6 +180,16 @@ impl Snapshot<'_> {
         let mut event = self.new_event(EventId::new(room, own.event), self.who.id, deletion.at_ms, MEMBER)?;
         (event.state_key, event.content) = (Some(event.sender.clone()), content.to_string());
         Ok(event)
+    }
+
+    /// Returns who has also invited the caller, if the caller ignores the sender of the invitation's event.
+    fn second_inviter(&self, room: RoomId, own: &OwnMembership, sender: UserId) -> Result<Option<UserId>, Fatal> {
+        let (read, user) = (&self.read, self.who.id);
+        if own.membership != Membership::Invite || own.shown.is_none() || blocks::may_show_rooms(read, sender, user)? {
+            return Ok(None);
+        }
+        let invitation = read.row(at::Invitation { room, user })?;
+        invitation.map_or(Ok(None), |row| row.shown_inviter(read, user))
     }
 
     /// Returns the state that tells an invited or knocking caller about the room, and nothing for other callers.

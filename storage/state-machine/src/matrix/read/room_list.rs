@@ -154,7 +154,7 @@ impl Snapshot<'_> {
             None => (Vec::new(), self.member_rows()?),
         };
         for (room, row) in rows {
-            if row.membership == Membership::Join && self.read.require(at::MatrixRoom { room })?.deleted.is_none() {
+            if is_joined(&row) && self.read.require(at::MatrixRoom { room })?.deleted.is_none() {
                 rooms.push(room);
             }
         }
@@ -168,7 +168,7 @@ impl Snapshot<'_> {
             Some((known, changed)) => (known, self.member_rows_of(changed)?),
             None => (BTreeSet::new(), self.member_rows()?),
         };
-        rooms.extend(rows.into_iter().filter(|(_, row)| row.is_direct).map(|(room, _)| room));
+        rooms.extend(rows.into_iter().filter(|(_, row)| is_direct(row)).map(|(room, _)| room));
         Ok(rooms.into_iter().collect())
     }
 
@@ -219,7 +219,7 @@ impl Snapshot<'_> {
         if !is_listed(own) {
             return Ok(None);
         }
-        let is_joined = own.membership == Membership::Join;
+        let is_joined = is_joined(own);
         Ok(self.last_room_change(room)?.map(|last| ListedRoom {
             rev: if is_joined { last } else { own.event.rev },
             room,
@@ -256,5 +256,13 @@ impl Snapshot<'_> {
 }
 
 fn is_listed(own: &MatrixMemberRow) -> bool {
-    !matches!(own.membership, Membership::Leave | Membership::Ban)
+    !own.is_hidden.0 && !matches!(own.membership, Membership::Leave | Membership::Ban)
+}
+
+fn is_joined(own: &MatrixMemberRow) -> bool {
+    !own.is_hidden.0 && own.membership == Membership::Join
+}
+
+fn is_direct(own: &MatrixMemberRow) -> bool {
+    !own.is_hidden.0 && own.is_direct
 }

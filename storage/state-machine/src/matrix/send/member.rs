@@ -11,7 +11,7 @@ use crate::access::roles::RoomAccess;
 use crate::access::room_state;
 use crate::access::rooms::visible_target;
 use crate::accounts::retained;
-use crate::chat::invitations::{self, Invite};
+use crate::chat::invitations::Invite;
 use crate::chat::members::{PutMember, RemoveMember};
 use crate::engine::prelude::*;
 use crate::engine::version::{MATRIX_ROOMS, WRITE_GATE};
@@ -97,6 +97,7 @@ pub(super) fn put<V: View>(
     charge_additions(context, &mut content)?;
 
     match (was, wanted, is_self) {
+        (Join, Join, true) if before.is_some_and(|row| row.is_hidden.0) => join(context, name, user)?,
         (Join, Join, true) => quota::charge_messages(context, 1, 0)?,
         (Leave | Ban, Join, true) if listing::hides_its_id(&found) => return Err(MatrixRefusal::NotInRoom.into()),
         (_, Join, true) => join(context, name, user)?,
@@ -128,7 +129,6 @@ pub(super) fn put<V: View>(
             },
         )?),
         (Leave | Ban | Knock | Membership::Invite, Membership::Invite, false) => {
-            let was_hidden = was == wanted && invitations::is_hidden(&context.read(), room, id)?;
             run_native(
                 context,
                 Invite {
@@ -137,10 +137,7 @@ pub(super) fn put<V: View>(
                     invited: true,
                 },
             )?;
-            if was_hidden && !invitations::is_hidden(&context.read(), room, id)? {
-                // The hidden invitation has ended, and the caller's takes its place.
-                Timeline::require(context, room)?.put_member(id, Leave, json!({}))?;
-            } else if let Some(before) = before.filter(|_| was == wanted) {
+            if let Some(before) = before.filter(|_| was == wanted) {
                 if !renews_invitation(context, room, before.event, &content)? {
                     return Ok(before.event);
                 }

@@ -39,7 +39,7 @@ const UNWRITTEN: &[(&str, &str)] = &[
     ),
     (
         "Newcomer Doubts Grants AppCodes OwnSignIn UserMedia Predecessors Successor Listener ReplacedReceipts \
-         Preferences HasKeywords OwnReports ProfileFields",
+         Preferences HasKeywords OwnReports ProfileFields HiddenRooms",
         "at most one for each user, session or membership",
     ),
     (

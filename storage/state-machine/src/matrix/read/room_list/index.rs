@@ -170,14 +170,14 @@ impl Tables {
             return;
         };
         let set = |rooms: &mut BTreeSet<RoomId>, has: bool| if has { rooms.insert(id) } else { rooms.remove(&id) };
-        let is_joined = row.is_some_and(|row| row.membership == Membership::Join);
+        let is_joined = row.as_ref().is_some_and(super::is_joined);
         self.memberships -= account.size();
         let pending = row.filter(|row| !is_joined && is_listed(row));
         account.pending.remove(&id);
         account
             .pending
             .extend(pending.map(|row| (id, (row.event.rev, row.membership))));
-        set(&mut account.direct, row.is_some_and(|row| row.is_direct));
+        set(&mut account.direct, row.as_ref().is_some_and(super::is_direct));
         let has_changed = set(&mut account.joined, is_joined);
         self.memberships += account.size();
         let state = self.rooms.get(&id).and_then(|room| room.state).filter(|_| has_changed);
