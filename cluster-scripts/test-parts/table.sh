@@ -50,7 +50,7 @@ add_check clients 'Python client' python-client "${PYTHON_NODES[@]}" 'api/sdk/py
 add_check clients 'Matrix clients' matrix-clients "${PYTHON_NODES[@]}" 'api/matrix/clients/*' 'api/sdk/python/*' \
     api/sdk/typescript/{'test/*',.prettierrc.json} 'jepsen-like-tests/released/golden/*'
 add_check clients 'examples' examples "${NODES[@]}" cluster-scripts/demo README.md docs/{OPERATIONS.md,'examples/*'} \
-    docs/guides/{bot,develop,one-node,team}.md api/{web,sdk/typescript}/'*'
+    docs/guides/{assistants,bot,buttons,develop,one-node,team}.md api/{web,sdk/typescript}/'*'
 add_check clients 'files for operators' deploy "${PYTHON_NODES[@]}" 'cluster-scripts/deploy/*' \
     docs/{OPERATIONS.md,operations/alarms.md}
 add_check clients 'TypeScript client and page' 'web --tests' "${NODES[@]}" "${WEB[@]}" \

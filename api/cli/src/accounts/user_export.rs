@@ -127,7 +127,7 @@ fn explain_missing(error: Error, user: &str) -> Failure {
         return error.into();
     }
     Failure::from(error).with_hint(format!(
-        "a deleted account cannot be exported. While `quorate undo list` shows it, an admin can run `quorate user \
+        "if the account was deleted, and `quorate undo list` still shows it, an admin can run `quorate user \
          undelete {}`, export it, and remove it again. Its password works in between",
         quote_for_shell(user)
     ))

@@ -140,7 +140,10 @@ fn repositories_to_compare(
         match related.repository.clone().with_key(source.key.as_ref()) {
             Ok(_) if related.is_own && source.is_newest() => {}
             Ok(opened) if related.is_own => later.push(opened),
-            _ if related.until_ms <= built.at_ms || related.is_successor && !related.has_base => {}
+            _ if related.until_ms <= built.at_ms => {}
+            Ok(opened) if related.is_successor && !related.has_base => {
+                warn_unused(&opened, "it ended before its first full backup", output)
+            }
             Ok(opened) if related.is_successor => later.push(opened),
             Ok(opened) => warn_unused(&opened, "it ran beside another cluster, and may be a trial", output),
             Err(_) => warn_unused(&related.repository, "it has another key", output),

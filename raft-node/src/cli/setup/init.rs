@@ -303,7 +303,10 @@ impl Init {
             anyhow::ensure!(!layout.config.exists(), "another command has just set up a node here");
             // After a restore or a recovery, a new authority keeps the former cluster's nodes and tokens out.
             let former = [CA_KEY, CA_CERTIFICATE, NODE_CERTIFICATE, MEMBERS, JOINED];
-            Layout::set_aside(former.map(|name| (layout.keys.join(name), None)), output)?;
+            // A copy of the given authority's key would stay when the node is removed.
+            let is_given = |name: &&str| self.has_given_key(layout) && [CA_KEY, CA_CERTIFICATE].contains(name);
+            let former = Vec::from_iter(former.into_iter().filter(|name| !is_given(name)));
+            Layout::set_aside(former.iter().map(|name| (layout.keys.join(name), None)), output)?;
             let request = layout.keys.join(restore::REQUEST);
             if self.restore.source().is_none() && request.exists() {
                 fs::remove_file(request)?;
@@ -316,15 +319,20 @@ impl Init {
         write().map_err(Failure::Local)
     }
 
+    /// Returns whether the keys directory already has the key of `--authority`.
+    fn has_given_key(&self, layout: &Layout) -> bool {
+        let key_in = |dir: &std::path::Path| fs::read(dir.join(CA_KEY)).ok();
+        (self.authority.as_ref()).is_some_and(|dir| key_in(dir) == key_in(&layout.keys))
+    }
+
     fn create_authority(&self, layout: &Layout, output: &Output) -> anyhow::Result<()> {
         let names = [CA_KEY, CA_CERTIFICATE];
         let exists = names.iter().all(|name| layout.keys.join(name).exists());
         match &self.authority {
             Some(dir) => {
                 Authority::open(dir)?;
-                let is_same = || fs::read(dir.join(CA_KEY)).ok() == fs::read(layout.keys.join(CA_KEY)).ok();
                 anyhow::ensure!(
-                    !exists || is_same(),
+                    !exists || self.has_given_key(layout),
                     "{} has another authority already: remove that directory, unless a node uses it",
                     layout.keys.display()
                 );
