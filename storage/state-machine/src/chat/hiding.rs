@@ -7,7 +7,7 @@
 //! Any room begins hidden for a member who secretly ignores the one who has added them. It is then hidden from their
 //! Matrix clients too, and never notifies. Everybody else sees a usual member.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::accounts::blocks;
 use crate::chat::mentions::Mentions;
@@ -19,10 +19,8 @@ use crate::engine::private_events::{self, PrivateEvent};
 use crate::entity::RoomKind;
 use crate::limits::DIRECT_MEMBERS_MAX;
 
-/// The end of an ignoring shows this many rooms, the latest ones. Others wait until the user or somebody else shows them.
-const SHOWN_ROOMS_MAX: usize = 100;
-/// The maximum length of a [`HiddenRoomsRow`].
-const NOTED_ROOMS_MAX: usize = 10 * SHOWN_ROOMS_MAX;
+/// The end of an ignoring shows at most this many rooms. Others wait until the user or somebody else shows them.
+const NOTED_ROOMS_MAX: usize = 1000;
 
 /// The rooms that began hidden for a user, each with the ignored user who has added them. The latest comes last.
 /// The room may have been shown, left or deleted since.
@@ -39,10 +37,14 @@ pub(super) fn begin_hidden<V: View>(
     (member.is_hidden, member.hidden_by) = (Since(true), Since(Some(by)));
     let HiddenRoomsRow(mut noted) = context.read().row(key)?.unwrap_or_default();
     noted.retain(|(_, other)| *other != room);
-    let own = noted.iter().filter(|(other, _)| *other == by).count();
-    if own >= SHOWN_ROOMS_MAX || noted.len() >= NOTED_ROOMS_MAX {
-        // The caller's own oldest room makes way, if there is one.
-        noted.remove(noted.iter().position(|(other, _)| *other == by).unwrap_or(0));
+    if noted.len() >= NOTED_ROOMS_MAX {
+        // The user with the most rooms loses their oldest, so that nobody displaces those of the others.
+        let mut counts = BTreeMap::<UserId, usize>::new();
+        for (other, _) in &noted {
+            *counts.entry(*other).or_default() += 1;
+        }
+        let oldest = (0..noted.len()).rev().max_by_key(|index| counts[&noted[*index].0]);
+        noted.remove(oldest.unwrap_or(0));
     }
     noted.push((by, room));
     context.put_invisible(key, &HiddenRoomsRow(noted));
@@ -184,7 +186,7 @@ pub(crate) fn show_after_ignoring<V: View>(context: &mut Context<'_, V>, user: U
         true => context.delete_invisible(key),
         false => context.put_invisible(key, &HiddenRoomsRow(noted)),
     }
-    for (by, room) in due.into_iter().rev().take(SHOWN_ROOMS_MAX) {
+    for (by, room) in due {
         let read = context.read();
         if let Some(row) = read.row(at::Room { room })?
             && let Some(member) = read.member(room, user, &user_name)?
