@@ -7,7 +7,7 @@ import pytest
 from devices import Device, one_time_keys
 from people import CLIENT, ROOT, SERVER, SLIDING_SYNC, Room, User, ok
 
-from support import unique
+from support import long, unique
 
 ENCRYPTED = "m.room.encrypted"
 apis = pytest.mark.parametrize("api", ["v1", "matrix"])
@@ -194,6 +194,19 @@ def test_a_hidden_group_shows_when_somebody_else_wants_the_user_there(ada, bob, 
     ok(actions[way]())
     assert listed(ada) == {room.id}
     assert "Tea?" in str(ada.sync(since)["rooms"]["join"][room.id]["timeline"])
+
+
+@long
+def test_a_flood_of_hidden_rooms_displaces_only_its_own(ada, bob):
+    def create(owner):
+        body = {"room": unique("room"), "kind": "group", "members": [ada.name]}
+        return f"!{ok(owner.request('POST', '/v1/rooms', body))['id']}:{SERVER}"
+
+    cyd = User.create("cyd")
+    ignore(ada, bob, cyd)
+    first, flood = create(cyd), [create(bob) for _ in range(1001)]
+    ignore(ada)
+    assert set(ada.get(f"{CLIENT}/joined_rooms")["joined_rooms"]) == {first, *flood[2:]}
 
 
 def test_a_hidden_membership_tells_neither_of_its_end_nor_keeps_an_earlier_end_from_a_client(ada, bob):
