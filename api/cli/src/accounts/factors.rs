@@ -14,8 +14,8 @@ const EXAMPLES: &str = "Examples:
   quorate session confirm --code 123456 && quorate factor remove-totp
   quorate factor reset alice --token \"$ROOT_TOKEN\"      # alice has lost the phone and the recovery codes
 
-Once you have a second factor, run `quorate session confirm` before you add or remove one. Add
-passkeys on the chat page.";
+Once you have a second factor, run `quorate session confirm` before you add or remove one. With
+the policy `confirm_password`, also run it before the first. Add passkeys on the chat page.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
