@@ -1,5 +1,7 @@
 //! The `quorate` binary, which is both the node and the command-line client.
 
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
 #[cfg(all(feature = "testing", not(test)))]
 compile_error!(
     "quorate is never built with planted bugs: build `--bin quorate-planted`, or leave the feature `testing` out"
