@@ -245,7 +245,12 @@ def test_a_deleted_user_of_many_rooms_leaves_50_in_a_step(ada, bob):
     since = bob.sync(limit=1)["next_batch"]
     ok(ada.request("DELETE", f"/v1/users/{ada.name}"))
     rooms = until(lambda: len(rooms := bob.sync(since)["rooms"]["join"]) == 501 and rooms)
-    leaves = [event for room in rooms.values() for event in room["timeline"]["events"]]
+    leaves = []
+    for room in rooms.values():
+        # Ada was the last owner, so Bob becomes one.
+        levels, leave = sorted(room["timeline"]["events"], key=lambda event: event["type"], reverse=True)
+        assert levels["content"]["users"][bob.id] == 100
+        leaves.append(leave)
     assert {(event["state_key"], event["content"]["membership"]) for event in leaves} == {(ada.id, "leave")}
     # An event's id has its room and then its revision.
     revisions = Counter(re.findall(r"\d+", event["event_id"])[1] for event in leaves)

@@ -4,8 +4,10 @@ import base64
 import hashlib
 import json
 import re
+import time
 from collections import defaultdict
 from contextlib import contextmanager
+from functools import cache
 from random import Random
 from urllib.parse import parse_qsl, urlencode, urlsplit
 
@@ -63,6 +65,12 @@ def state(node, model, user):
     return parts + [node.must("root", "GET", f"{v1(room)}/messages", **query).json for room in model.rooms]
 
 
+@cache
+def session_of(node, user, minute):
+    """Signs in once a minute. Consent needs a recent sign-in, but a user's sign-ins are limited to one a second."""
+    return node.must(None, "POST", "/v1/sessions", {"user": user, "password": PASSWORD}).json["token"]
+
+
 @contextmanager
 def connected(node, findings, user, room, may_write):
     client = {"client_name": "Helper", "redirect_uris": [REDIRECT_URI], "token_endpoint_auth_method": "none"}
@@ -70,8 +78,7 @@ def connected(node, findings, user, room, may_write):
     client["redirect_uri"] = REDIRECT_URI
     challenge = base64.urlsafe_b64encode(hashlib.sha256(VERIFIER.encode()).digest()).decode().rstrip("=")
     query = client | {"response_type": "code", "code_challenge": challenge, "code_challenge_method": "S256"}
-    # Consent needs a recent sign-in.
-    node.tokens["person"] = node.must(None, "POST", "/v1/sessions", {"user": user, "password": PASSWORD}).json["token"]
+    node.tokens["person"] = session_of(node, user, minute=time.monotonic() // 60)
     choice = {"write": may_write, "rooms": [room.name]}
     back = node.must("person", "POST", "/oauth/consent", choice, **query, scope="read write").json["redirect"]
     form = client | {"code": dict(parse_qsl(urlsplit(back).query))["code"], "code_verifier": VERIFIER}
@@ -79,7 +86,6 @@ def connected(node, findings, user, room, may_write):
     node.tokens["assistant"] = tokens["access_token"]
     yield Assistant(node, findings, user, room)
     node.must(None, "POST", "/oauth/revoke", urlencode(client | {"token": tokens["refresh_token"]}))
-    node.must("person", "DELETE", "/v1/sessions/current")
 
 
 class Assistant:
