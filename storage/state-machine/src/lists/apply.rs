@@ -15,7 +15,7 @@ use crate::moderation::retention;
 use crate::planted::{Bug, is_planted};
 use crate::policy;
 
-/// Applies one command. A refused command writes nothing except the record of its idempotency key.
+/// Applies one command. A refused command writes only the record of its idempotency key, with the time of that record.
 ///
 /// An error means that the state is damaged or cannot be read. The caller must then discard the overlay.
 pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, envelope: Envelope) -> Result<Outcome, Fatal> {

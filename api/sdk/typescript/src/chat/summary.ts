@@ -6,7 +6,7 @@ import type { Message, Summary } from "../types.js";
 const MENTIONS_MAX = 100;
 
 /**
- * Returns the room's summary after a new message, with the unread counts updated as described under "Keep count" in
+ * Returns the room's summary after a new message, with the unread counts updated as described in
  * docs/api/streams.md. The summary may already include this message, because it can be newer than the feed.
  */
 export function withMessage(summary: Summary, message: Message, me: CurrentUser): Summary {
