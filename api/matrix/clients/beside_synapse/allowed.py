@@ -45,6 +45,15 @@ def redaction_by_ignored_user(it: Difference) -> bool:
 
 
 @allowed
+def ignored_user_gives_no_reason(it: Difference) -> bool:
+    """Otherwise an ignored user could reach the other through the reason of a knock, a join or a removal."""
+    is_of_member = it.matches("senders/*/reason") or any("m.room.member" in key for key in it.path)
+    if not (is_of_member and it.matches("reason") and it.quorate is None):
+        return False
+    return any((step.body or {}).get("reason") == it.synapse and it.ignores(step.user) for _, step in it.in_room)
+
+
+@allowed
 def muted_member_gives_no_reason(it: Difference) -> bool:
     """Otherwise a user who may not write could speak through reasons (ADR 40)."""
     return it.story.name == "muted_member" and it.matches("members/state/*/reason") and it.quorate is None
