@@ -94,8 +94,8 @@ impl<'a> Counter<'a> {
     pub(super) fn badge(&self, server_name: &str) -> Result<u64, Fatal> {
         let (state, mut badge) = (self.user.state, 0);
         for (_, id) in state.recent_rooms(BADGE_ROOMS_MAX)? {
-            if let Some(own) = state.membership(id)?.filter(|own| own.membership == Membership::Invite) {
-                badge += u64::from(!self.user.ignored.has(&state.own_member_event(id, &own)?.sender));
+            if let Some((_, event)) = state.invitation(id)? {
+                badge += u64::from(!self.user.ignored.has(&event.sender));
             } else if let Some(room) = state.find_room(id)? {
                 let counts = self.count_for(&room, &ids::room_id(id, server_name), Purpose::Badge)?;
                 badge += u64::from(counts.values().any(|count| count.notifications > 0));

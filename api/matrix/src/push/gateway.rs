@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
 use super::counts::{Counter, PUSH_BACKLOG_MAX};
-use super::recipient::{Recipient, RoomFacts};
+use super::recipient::{Recipient, RoomFacts, is_member_event};
 use super::rules;
 use crate::events::{content_of, state_text};
 use crate::leader::Leader;
@@ -92,7 +92,10 @@ impl Notification {
             return Ok(None);
         };
         // The user may see another inviter than the room's members do.
-        let invitation = own.invitation(id.room)?.filter(|(it, _)| it.event == id.point);
+        let invitation = match is_member_event(&event) {
+            true => own.invitation(id.room)?.filter(|(it, _)| it.event == id.point),
+            false => None,
+        };
         let event = invitation.map_or(event, |(_, event)| event);
         if own.has_paused(event.at_ms)? {
             return Ok(None);

@@ -141,9 +141,11 @@ fn find_due(
                 continue;
             }
             let recipient = Recipient::new(&own)?;
-            let shown = own
-                .invitation(id)?
-                .filter(|(it, _)| it.shown == Some(Point::before(rev)));
+            let invitation = match activity.members.contains(&user) {
+                true => own.invitation(id)?,
+                false => None,
+            };
+            let shown = invitation.filter(|(it, _)| it.shown == Some(Point::before(rev)));
             let shown = shown.map(|(_, event)| (event.id, event));
             for (cause, event) in announced.iter().chain(&shown) {
                 if recipient.actions(event, &mut facts)?.is_some() {

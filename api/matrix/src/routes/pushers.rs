@@ -99,8 +99,8 @@ pub(super) async fn notifications(call: &Call<'_>) -> Reply {
         let (rooms, mut end) = searched_rooms(state, before)?;
         for id in rooms {
             let room_id = call.room_id(id);
-            if let Some(own) = state.membership(id)?.filter(|own| own.membership == Membership::Invite) {
-                search.invitation(state, id, &own, &room_id)?;
+            if let Some((own, event)) = state.invitation(id)? {
+                search.invitation(&own, event, &room_id)?;
             } else if let Some(room) = state.find_room(id)? {
                 end = end.max(search.room(&room, &room_id)?);
             }
@@ -138,14 +138,7 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    fn invitation(
-        &mut self,
-        state: &Snapshot<'_>,
-        id: RoomId,
-        own: &OwnMembership,
-        room_id: &str,
-    ) -> Result<(), Fatal> {
-        let event = state.own_member_event(id, own)?;
+    fn invitation(&mut self, own: &OwnMembership, event: Event, room_id: &str) -> Result<(), Fatal> {
         let actions = self.recipient.actions(&event, &mut RoomFacts::new(room_id, 0))?;
         if let Some(actions) = actions.filter(|actions| own.event < self.before && self.is_wanted(actions)) {
             self.found.push(Notification {

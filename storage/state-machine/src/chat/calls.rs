@@ -272,7 +272,7 @@ impl TypedQuery for GetCall {
         let row = require_running(read, room, self.seq)?;
         let mut call = describe(read, room, &row)?;
         let member = read.member(room, who.id, &who.name)?;
-        let is_muted = member.is_some_and(|it| it.muted.0 || it.hidden_by.0.is_some());
+        let is_muted = member.is_some_and(|it| it.muted.0 || !it.is_known());
         let starter = read.unrestricted().require(at::Message { room, seq: self.seq })?.sender;
         let is_wanted = row.rings_for(who.id) && !is_muted && !blocks::is_blocked(read, starter, who.id)?;
         if is_wanted && !call.participants.is_empty() && may_join(read, who, &self.room)? {

@@ -103,8 +103,8 @@ fn show_to<V: View>(
 ) -> Result<bool, Fatal> {
     let read = context.read();
     let member = read.member(found.room, named.id, &named.name)?;
-    let is_shown = member.is_some_and(|member| member.hidden_by.0.is_some())
-        && blocks::may_show_rooms(&read, context.caller.id, named.id)?;
+    let is_shown =
+        member.is_some_and(|member| !member.is_known()) && blocks::may_show_rooms(&read, context.caller.id, named.id)?;
     if is_shown {
         set_hidden(context, room_name, &named.name, false)?;
     }

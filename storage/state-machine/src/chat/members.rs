@@ -512,7 +512,7 @@ pub(crate) fn tell_of_end<V: View>(
     member: &MemberRow,
 ) -> Result<(), Fatal> {
     let user = member.user;
-    if member.hidden_by.0.is_none() {
+    if member.is_known() {
         let left = PrivateEvent::Left {
             room: room_name.to_owned(),
         };

@@ -58,7 +58,7 @@ pub(crate) fn remove<V: View>(context: &mut Context<'_, V>, room: RoomId, name: 
         .scan(&members.start, &members.end, false, MEMBERSHIPS_ENDED_MAX + 1)?;
     for (_, value) in members.iter().take(MEMBERSHIPS_ENDED_MAX) {
         let member = MemberRow::from_bytes(value).map_err(Fatal::from)?;
-        unlist_member(context, room, name, &member)?;
+        unlist(context, room, name, member.user, member.is_known())?;
     }
     close(context, room, name, members.len() > MEMBERSHIPS_ENDED_MAX)?;
     Ok(delete_contents(context, room)?)
@@ -70,28 +70,18 @@ pub(crate) fn remove_retained<V: View>(context: &mut Context<'_, V>, room: RoomI
     close(context, room, name, has_more_members)
 }
 
-/// Like [`unlist`], but tells nobody who never knew of the room.
-pub(crate) fn unlist_member<V: View>(
-    context: &mut Context<'_, V>,
-    room: RoomId,
-    name: &str,
-    &MemberRow { user, hidden_by, .. }: &MemberRow,
-) -> Result<(), Fatal> {
-    if hidden_by.0.is_none() {
-        return unlist(context, room, name, user);
-    }
-    context.delete(at::UserRoom { user, room: name });
-    Ok(())
-}
-
-/// Takes a deleted room off a member's list, and tells the member.
+/// Takes a deleted room off a member's list. Tells the member if they know of the room.
 pub(crate) fn unlist<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
     name: &str,
     user: UserId,
+    is_known: bool,
 ) -> Result<(), Fatal> {
     context.delete(at::UserRoom { user, room: name });
+    if !is_known {
+        return Ok(());
+    }
     context.touch(Touched::Left { room, user });
     let left = PrivateEvent::Left { room: name.to_owned() };
     let gone = context.read().row(at::GoneRoom { room })?;

@@ -372,6 +372,11 @@ impl MemberRow {
         self.first_joined_rev.0.unwrap_or(self.joined_rev.0)
     }
 
+    /// Returns whether the member has ever been shown the room. If not, they are told nothing about it.
+    pub(crate) fn is_known(&self) -> bool {
+        self.hidden_by.0.is_none()
+    }
+
     pub(crate) fn entity(&self, user: String) -> Member {
         Member {
             user,

@@ -492,7 +492,7 @@ impl<V: View> Timeline<'_, '_, V> {
             self.sender = actor;
         }
         let was_hidden = was == membership && before.is_some_and(|row| row.is_hidden.0);
-        if member.is_some_and(|member| member.hidden_by.0.is_some() != was_hidden) {
+        if member.is_some_and(|member| member.is_known() == was_hidden) {
             self.set_hidden(user, !was_hidden)?;
         }
         if let Some(end_ms) = ban.and_then(|ban| ban.expires_ms) {
@@ -511,16 +511,10 @@ impl<V: View> Timeline<'_, '_, V> {
     /// Hides the user's membership from their own clients, or shows them their membership or invitation.
     fn set_hidden(&mut self, user: UserId, is_hidden: bool) -> Result<(), Fatal> {
         let room = self.room;
-        let key = at::MatrixMember { user, room };
-        let Some(mut row) = self.context.read().row(key)? else {
-            return Ok(());
-        };
-        (row.is_hidden.0, row.shown.0) = (is_hidden, (!is_hidden).then_some(self.rev));
-        self.context.put_invisible(key, &row);
-        // A sync that cannot use the journal finds the room by this revision.
-        self.row.keys_rev = self.rev;
-        let is_joined = row.membership == Membership::Join;
-        self.store(Touched::MatrixMember { room, user, is_joined });
+        if let Some(mut row) = self.context.read().row(at::MatrixMember { user, room })? {
+            (row.is_hidden.0, row.shown.0) = (is_hidden, (!is_hidden).then_some(self.rev));
+            self.store_member_without_event(user, &row);
+        }
         Ok(())
     }
 

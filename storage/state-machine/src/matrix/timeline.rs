@@ -88,6 +88,16 @@ impl<'c, 'a, V: View> Timeline<'c, 'a, V> {
         }
     }
 
+    /// Stores a change of what the user's own clients see of their membership, and makes `/sync` tell them.
+    pub(super) fn store_member_without_event(&mut self, user: UserId, row: &MatrixMemberRow) {
+        let (room, is_joined) = (self.room, row.membership == Membership::Join);
+        self.context.put_invisible(at::MatrixMember { user, room }, row);
+        // A sync that cannot use the journal finds the room by this revision. It then also reports the members' keys,
+        // whose changes a deleted room does not record.
+        self.row.keys_rev = self.rev;
+        self.store(Touched::MatrixMember { room, user, is_joined });
+    }
+
     /// Appends an event. `complete` sets the fields that only some events have.
     fn append(
         &mut self,

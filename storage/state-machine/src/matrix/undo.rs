@@ -250,12 +250,8 @@ pub(super) fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, user: U
 impl<V: View> Timeline<'_, '_, V> {
     /// Makes `/sync` show the room to the user again.
     fn mark_returned(&mut self, user: UserId, mut row: MatrixMemberRow) {
-        let (room, is_joined) = (self.room, row.membership == Membership::Join);
         (row.returned, row.is_forgotten) = (Since(Some(self.rev)), false);
-        self.context.put_invisible(at::MatrixMember { user, room }, &row);
-        // A deleted room does not record the changes of its members' keys.
-        self.row.keys_rev = self.rev;
-        self.store(Touched::MatrixMember { room, user, is_joined });
+        self.store_member_without_event(user, &row);
     }
 
     /// Appends the user's member event again. It gets the user's profile, if that has changed since.

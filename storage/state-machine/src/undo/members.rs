@@ -88,7 +88,7 @@ pub(crate) fn retain_of_room<V: View>(context: &mut Context<'_, V>, room: RoomId
             room: name,
         })?;
         if listed.is_some_and(|listed| listed.room == room) {
-            rooms::unlist_member(context, room, name, &member)?;
+            rooms::unlist(context, room, name, member.user, member.is_known())?;
         }
     }
     if let Some((last, _)) = rows.last() {
@@ -203,7 +203,9 @@ pub(crate) fn restore_now<V: View>(
         && let Some(listed) = context.read().row(at::UserRoom { user, room: name })?
         && listed.room != room
     {
-        rooms::unlist(context, listed.room, name, user)?;
+        // The member's row may be gone. A feed has never shown a hidden room, or has told of its end already.
+        let is_known = !listed.is_hidden.0 || context.version < SANCTIONS;
+        rooms::unlist(context, listed.room, name, user, is_known)?;
     }
     if let Some(retained) = context.read().row(at::RetainedMember { room, user })? {
         let account = context.read().user(user)?;

@@ -180,7 +180,7 @@ impl Recipient {
             return self.pending_as_invitee(read, room, said);
         };
         let concern = concern(read, user, Happening::Message(room, said, &self.keywords))?;
-        let wanted = concern.filter(|it| member.hidden_by.0.is_none() && it.is_wanted_at(self.level(Some(&member))));
+        let wanted = concern.filter(|it| member.is_known() && it.is_wanted_at(self.level(Some(&member))));
         let Some((concern, rev)) = wanted.zip(said.edit_that_mentions(user).or(said.completed_rev())) else {
             return Ok(None);
         };

@@ -395,6 +395,27 @@ fn a_member_who_forgets_a_very_large_room_reads_no_more_after_its_return() {
 }
 
 #[test]
+fn a_new_room_of_the_same_name_does_not_reveal_a_hidden_one() {
+    for (ignored, told) in [("ada", 0), ("nobody", 1)] {
+        let ignoring = format!(r#"@ben matrix-data 0 m.ignored_user_list {{"ignored_users":{{"@{ignored}:x":{{}}}}}}"#);
+        let lines = [
+            "raise-version 7",
+            "matrix-enable x",
+            "create-user ben",
+            &ignoring,
+            "@ada put-member hall ben",
+        ];
+        let mut world = world_after(lines.into_iter().map(envelope));
+        fill_first_step(&mut world, 1, "ada", STEP_MEMBERS);
+        let events = |world: &World| count(world, |key| matches!(key, Key::Own(it) if it.user.0 == 2));
+        run_all(&mut world, &["delete-room hall", "create-room hall group"]);
+        let before = events(&world);
+        run_all(&mut world, &["put-member hall ben"]);
+        assert_eq!(events(&world), before + told, "{ignored}");
+    }
+}
+
+#[test]
 fn a_matrix_join_before_the_members_step_leaves_no_trace() {
     let join = |number| [format!("create-user u{number}"), format!("put-member hall u{number}")];
     let lines = ["matrix-enable x".to_owned()]
