@@ -65,7 +65,8 @@ pub(super) struct RestoreArgs {
     #[arg(long, requires = "restore")]
     with_deleted: bool,
     /// Run a copy beside the real cluster, only for this machine. It writes nothing to PLACE, calls nobody, and can
-    /// never become a real cluster. Without --dir, it is kept in ./quorate-trial, and runs until you press Ctrl-C
+    /// never become a real cluster. Without --dir, it is kept in ./quorate-trial, and runs until you press Ctrl-C.
+    /// By default, its client port is 7110 and its peer port is 7210, or the next free ones
     #[arg(long, requires = "restore", conflicts_with_all = ["domain", "acme_directory", "behind_proxy", "address"])]
     pub(super) trial: bool,
 }

@@ -54,3 +54,18 @@ pub(super) fn describe(layout: &Layout, url: &str, is_attended: bool) -> String 
         quoted(layout.config.parent().unwrap_or(&layout.config))
     )
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_help_names_the_ports_of_a_trial() {
+        let mut program = crate::cli::definition();
+        let init = program.find_subcommand_mut("init").expect("init is a command");
+        let help = init.render_long_help().to_string();
+        for port in [CLIENT_PORT, PEER_PORT] {
+            assert!(help.contains(&port.to_string()), "{port}: {help}");
+        }
+    }
+}
