@@ -196,10 +196,13 @@ async fn each_end_of_the_original_ends_its_forwards_with_their_files_links_and_r
 }
 
 #[tokio::test]
-async fn a_deleted_file_goes_and_a_redaction_is_an_edit_of_the_forward() {
+async fn a_deleted_file_and_a_redaction_are_edits_of_the_forward() {
     let (node, file) = forwarded().await;
+    forward(&node, "bob", ("hall", 1), "hall").await.expect(201);
+    let with_file = revisions_after_cleanup(&node).await;
     call(&node, "cy", "DELETE", &file).await.expect(204);
     assert_eq!(get(&node, "bob", SHOWN).await["messages"][0].get("files"), None);
+    assert!(is_each_later(&with_file, &revisions_after_cleanup(&node).await));
     let before = get(&node, "bob", "/v1/rooms/hall/messages").await["messages"][0].take();
     call(&node, "cy", "DELETE", ORIGINAL).await.expect(204);
     revisions_after_cleanup(&node).await;

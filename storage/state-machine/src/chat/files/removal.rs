@@ -9,6 +9,7 @@ use crate::access::content::{borrow_unrestricted, decode_unrestricted};
 use crate::accounts::blocks;
 use crate::chat::contents::{self, Content, Digest};
 use crate::chat::edits;
+use crate::chat::messages::forwards;
 use crate::chat::rooms::retained;
 use crate::engine::file_id::FileId;
 use crate::engine::prelude::*;
@@ -192,7 +193,12 @@ fn search_room<V: View>(
         let removed = std::mem::replace(found, File::removed(file));
         let mut row = decode_unrestricted::<MessageRow>(value)?;
         row.files.0 = pack(&files);
+        // Only cluster version 7 sets this mark.
+        let is_forwarded = row.is_forwarded.0;
         edits::store_amended(context, room, seq, row)?;
+        if is_forwarded {
+            forwards::ending::report(context, room, seq..Seq(seq.0 + 1))?;
+        }
         context.announce(Change::FileRemoved(room, seq, file))?;
         references::remove_references(context, (room, seq), &pack(&[removed]))?;
     }

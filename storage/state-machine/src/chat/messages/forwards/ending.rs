@@ -1,4 +1,4 @@
-//! Tells clients when the original of a forward goes or comes back, by reporting the forward as edited.
+//! Tells clients when the original of a forward goes, comes back or loses a file, by reporting the forward as edited.
 //!
 //! An original can have any number of forwards, so the command only leaves a task for the leader's cleanup. Access does
 //! not depend on these steps: [`super::reading`] looks at the original each time.
