@@ -265,6 +265,26 @@ tests:
               summary: 'a keeps sending snapshots: a node falls behind again and again'
               runbook: 'OPERATIONS.md#alarms'
 
+  - name: a cluster that gets its schedule of backups late, and two that have one of either kind
+    interval: 1m
+    input_series:
+      - {series: 'quorate_server_has_leader{job="quorate", instance="a"}', values: '1x600 0 1x1000'}
+      - {series: 'quorate_backup_restorable_timestamp_seconds{job="quorate", instance="a", place="s3://b"}', values: '_x1500 90000+60x100'}
+      - {series: 'quorate_server_has_leader{job="own", instance="b"}', values: '1x1600'}
+      - {series: 'quorate_backup_restorable_timestamp_seconds{job="own", instance="b", place="s3://b"}', values: '1+60x1600'}
+      - {series: 'quorate_server_has_leader{job="cron", instance="c"}', values: '1x1600'}
+      - {series: 'quorate_backup_every_seconds{job="cron", instance="c", place="/backup"}', values: '3600x1600'}
+    alert_rule_test:
+      - {alertname: QuorateBackupsUnscheduled, eval_time: 23h, exp_alerts: []}
+      - alertname: QuorateBackupsUnscheduled
+        eval_time: 24h30m
+        exp_alerts:
+          - exp_labels: {job: quorate, severity: warning}
+            exp_annotations:
+              summary: 'The cluster has no schedule of backups'
+              runbook: 'OPERATIONS.md#back-up'
+      - {alertname: QuorateBackupsUnscheduled, eval_time: 26h, exp_alerts: []}
+
   - name: hourly backups that stop in one place and not in the other, and one that is late
     interval: 1m
     input_series:

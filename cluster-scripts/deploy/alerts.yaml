@@ -208,6 +208,18 @@ groups:
           summary: '{{ $labels.instance }} cannot write its audit log'
           runbook: 'OPERATIONS.md#audit'
 
+      # The other alerts about backups need a schedule. A new cluster has a day to get one. Every node exports
+      # quorate_server_has_leader, so the count only says that the cluster exists.
+      - alert: QuorateBackupsUnscheduled
+        expr: |
+          count by (job) (quorate_server_has_leader)
+          unless on (job) (quorate_backup_restorable_timestamp_seconds or quorate_backup_every_seconds)
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: 'The cluster has no schedule of backups'
+          runbook: 'OPERATIONS.md#back-up'
+
       # Applies to destinations with scheduled backups (`quorate backup create --every` or `--scheduled`). One missed
       # backup is tolerated. The value is the age, or 0 if no backup has succeeded.
       - alert: QuorateBackupsStopped
