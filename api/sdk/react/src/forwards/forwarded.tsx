@@ -12,7 +12,7 @@ import { commentOf } from "./mark.js";
 import { namesIn } from "./names.js";
 import { useOwnTexts } from "./texts.js";
 
-/** The feed reports the redaction of an original, but not that it has expired or gone with its room or its sender. */
+/** No feed reports a change of the policy, or that an edit has taken a file off the original. */
 const RELOAD_MS = 60_000;
 
 /** What a forward or a reminder shows. */
