@@ -122,12 +122,13 @@ impl Command {
             // Each may read all hooks or invite links.
             Command::EndAccess(_) | Command::EndRoomAccess(_) => 3 * STEP,
             Command::FinishDeletion(_) => 10 * STEP,
+            // Each may end an ignoring, which shows up to 1,000 hidden rooms.
+            Command::BlockUser(it) if !it.blocked => 10 * STEP,
+            Command::PutAccountData(it) if it.may_block() => 10 * STEP,
             // Each may end 1,000 invitations.
-            Command::BlockUser(it) if it.blocked => 3 * STEP,
-            Command::PutAccountData(it) if it.may_block() => 3 * STEP,
-            Command::DeleteRoom(_) => 3 * STEP,
-            // Each reads a list of up to 1,000 blocks or hooks.
-            Command::BlockUser(_) | Command::PutHook(_) => STEP,
+            Command::BlockUser(_) | Command::DeleteRoom(_) => 3 * STEP,
+            // It reads a list of up to 1,000 hooks.
+            Command::PutHook(_) => STEP,
             // It may copy 2,000 bans, so two must not share a log entry.
             Command::UpgradeRoom(_) => 10 * STEP,
             _ if self.traits().long => STEP,

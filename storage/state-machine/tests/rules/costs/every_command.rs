@@ -159,6 +159,36 @@ fn no_command_outgrows_its_cost_with_the_largest_values() {
     assert!(offenders.is_empty(), "{}", offenders.join("\n"));
 }
 
+/// The larger states of [`check`] have no hidden rooms, because root adds their members.
+#[test]
+fn ending_an_ignoring_stays_within_its_cost_with_the_most_hidden_rooms() {
+    const ROOMS: usize = 1000;
+    let (mut world, meta) = (World::default(), EntryMeta::default());
+    let lines = [
+        "raise-version 7",
+        "create-user ada",
+        "create-user ben",
+        "matrix-enable x",
+        "@ada direct ben",
+        r#"@ada matrix-data 0 m.ignored_user_list {"ignored_users":{"@ben:x":{}}}"#,
+    ];
+    let rooms = (0..ROOMS).map(|n| envelope(&format!("@ben create-room r{n} group members=ada")));
+    let commands: Vec<Envelope> = lines.into_iter().map(envelope).chain(rooms).collect();
+    for outcome in world.entry(meta, &commands) {
+        outcome.response.unwrap();
+    }
+    for line in [
+        "@ada unblock ben",
+        r#"@ada matrix-data 0 m.ignored_user_list {"ignored_users":{}}"#,
+    ] {
+        let command = envelope(line);
+        let (taken, cost) = (rows(&world, meta, &command).unwrap(), command.command.cost() as usize);
+        // The lower bound proves that the rooms were hidden.
+        let expected = 5 * ROOMS..=TOLERANCE * cost;
+        assert!(expected.contains(&taken), "{line}: {taken} rows, at a cost of {cost}");
+    }
+}
+
 /// The cost of a join allows for a role, because it cannot know of one.
 #[test]
 fn only_a_join_with_a_role_needs_more_than_the_cost_of_another_event() {
