@@ -380,22 +380,24 @@ pub(crate) fn count<V: View + ?Sized>(
     user: UserId,
     behind: Seq,
 ) -> Result<u64, Fatal> {
-    let unread = |user, limit| {
+    let unread = |user, reverse, limit| {
         let key_of = |seq| at::Mention { room, user, seq }.encode(read.space);
         let (from, to, mut seqs) = (key_of(Seq(behind.0 + 1)), key_of(Seq(u64::MAX)), Vec::new());
-        read.view.visit(&from, &to, false, limit, &mut |key, _| {
+        read.view.visit(&from, &to, reverse, limit, &mut |key, _| {
             seqs.push(at::Mention::decode(key)?.seq);
             Ok(())
         })?;
         Ok::<_, Fatal>(seqs)
     };
-    let of_room = without_blocked(read, room, user, unread(UserId::ROOT, MENTIONS_COUNTED_MAX)?)?.len();
-    Ok((of_room + unread(user, MENTIONS_COUNTED_MAX - of_room)?.len()) as u64)
+    let of_room = without_blocked(read, room, user, unread(UserId::ROOT, false, MENTIONS_COUNTED_MAX)?)?.len();
+    // Take the newest, so that many mentions from before a block do not displace later ones.
+    let by_name = unread(user, true, MENTIONS_COUNTED_MAX - of_room)?;
+    Ok((of_room + without_blocked(read, room, user, by_name)?.len()) as u64)
 }
 
-/// Leaves out the messages whose sender the user has blocked. A mention of the whole room is one row for all members, so
-/// only its readers can do that.
-fn without_blocked<V: View + ?Sized>(
+/// Leaves out the messages whose sender the user has blocked. Only readers can do that, because a mention may be older
+/// than the block, and a mention of the whole room is one row for all members.
+pub(crate) fn without_blocked<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     user: UserId,
