@@ -390,9 +390,15 @@ pub(crate) fn count<V: View + ?Sized>(
         Ok::<_, Fatal>(seqs)
     };
     let of_room = without_blocked(read, room, user, unread(UserId::ROOT, false, MENTIONS_COUNTED_MAX)?)?.len();
-    // Take the newest, so that many mentions from before a block do not displace later ones.
-    let by_name = unread(user, true, MENTIONS_COUNTED_MAX - of_room)?;
-    Ok((of_room + without_blocked(read, room, user, by_name)?.len()) as u64)
+    let limit = MENTIONS_COUNTED_MAX - of_room;
+    let oldest = unread(user, false, limit)?;
+    let has_more = oldest.len() == limit;
+    let mut by_name = without_blocked(read, room, user, oldest)?.len();
+    // Many mentions from before a block must not displace later ones. Only this case pays for a reverse scan.
+    if has_more && by_name < limit {
+        by_name = by_name.max(without_blocked(read, room, user, unread(user, true, limit)?)?.len());
+    }
+    Ok((of_room + by_name) as u64)
 }
 
 /// Leaves out the messages whose sender the user has blocked. Only readers can do that, because a mention may be older
