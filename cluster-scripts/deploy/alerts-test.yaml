@@ -265,6 +265,22 @@ tests:
               summary: 'a keeps sending snapshots: a node falls behind again and again'
               runbook: 'OPERATIONS.md#alarms'
 
+  - name: a LiveKit server that fails at two leaders in turn, and then answers
+    interval: 1m
+    input_series:
+      - {series: 'quorate_livekit_failing{job="quorate", instance="a", reason="unreachable"}', values: '1x3 stale'}
+      - {series: 'quorate_livekit_failing{job="quorate", instance="b", reason="credentials"}', values: '_x4 1x4 stale'}
+    alert_rule_test:
+      - {alertname: QuorateLiveKitFails, eval_time: 4m, exp_alerts: []}
+      - alertname: QuorateLiveKitFails
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: quorate, severity: warning}
+            exp_annotations:
+              summary: 'The LiveKit server fails, so nobody can join a Matrix call'
+              runbook: 'OPERATIONS.md#alarms'
+      - {alertname: QuorateLiveKitFails, eval_time: 10m, exp_alerts: []}
+
   - name: a cluster that gets its schedule of backups late, and two that have one of either kind
     interval: 1m
     input_series:

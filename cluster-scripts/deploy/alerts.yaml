@@ -208,6 +208,14 @@ groups:
           summary: '{{ $labels.instance }} cannot write its audit log'
           runbook: 'OPERATIONS.md#audit'
 
+      - alert: QuorateLiveKitFails
+        expr: max by (job) (quorate_livekit_failing) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The LiveKit server fails, so nobody can join a Matrix call'
+          runbook: 'OPERATIONS.md#alarms'
+
       # The other alerts about backups need a schedule. A new cluster has a day to get one. Every node exports
       # quorate_server_has_leader, so the count only says that the cluster exists.
       - alert: QuorateBackupsUnscheduled

@@ -11,9 +11,10 @@ import proxies
 import web
 from local_nodes import until
 
-# Metrics that the test nodes do not export: Prometheus creates `up`, and the others exist only with TLS.
+# Metrics that the test nodes do not export: Prometheus creates `up`, one needs LiveKit, and the others need TLS.
 NOT_HERE = {
     "up",
+    "quorate_livekit_failing",
     "quorate_tls_certificate_expires_timestamp_seconds",
     "quorate_tls_certificate_warning_seconds",
     "quorate_tls_files_rejected",
