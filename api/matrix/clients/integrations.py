@@ -66,12 +66,12 @@ class Recorder(ThreadingHTTPServer):
         self.server_close()
 
     @contextmanager
-    def holding_a_response(self, text):
-        """Holds back one response to a request with this text. Gives a function that waits for that request."""
+    def holding_a_response(self, *texts):
+        """Holds back one response to a request with these texts. Gives a function that waits for that request."""
         respond, held, released = self.respond, [], threading.Event()
 
         def hold(request):
-            if text not in request.body:
+            if not all(text in request.body for text in texts):
                 return respond(request)
             self.respond = respond
             response = respond(request)

@@ -152,7 +152,8 @@ def test_a_leader_that_is_replaced_while_the_login_answers_keeps_the_new_token(n
     ada, leader = issuer.sign_in(unique("ada")), nodes.cluster.leader()
     [shown] = [secret for secret, owner in issuer.owners.items() if owner == ada.name]
     issuer.changes[ada.name] = {"roles": ["admin"]}
-    with server.holding_a_response(shown.encode()):
+    # A node first tries the secret in a header, which this issuer refuses without using up the token.
+    with server.holding_a_response(shown.encode(), b"client_secret="):
         until(lambda: issuer.renewals[ada.name], seconds=150)
         leader.send_signal(signal.SIGSTOP)
     try:
