@@ -393,10 +393,13 @@ pub(crate) fn count<V: View + ?Sized>(
     let limit = MENTIONS_COUNTED_MAX - of_room;
     let oldest = unread(user, false, limit)?;
     let has_more = oldest.len() == limit;
+    let last = oldest.last().copied();
     let mut by_name = without_blocked(read, room, user, oldest)?.len();
     // Many mentions from before a block must not displace later ones. Only this case pays for a reverse scan.
     if has_more && by_name < limit {
-        by_name = by_name.max(without_blocked(read, room, user, unread(user, true, limit)?)?.len());
+        let mut newest = unread(user, true, limit)?;
+        newest.retain(|seq| Some(*seq) > last);
+        by_name = limit.min(by_name + without_blocked(read, room, user, newest)?.len());
     }
     Ok((of_room + by_name) as u64)
 }

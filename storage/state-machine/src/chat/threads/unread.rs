@@ -173,8 +173,8 @@ fn count_mentions<V: View + ?Sized>(
             let receipt = read.row(at::ThreadRead { room, user, thread })?.unwrap_or_default();
             let through = receipt.seq.max(member.joined_seq);
             let seqs = of_thread.iter().map(|mention| mention.seq);
-            let unread = seqs.filter(|seq| *seq > through).take(left).collect();
-            let count = without_blocked(read, room, user, unread)?.len();
+            let unread = seqs.filter(|seq| *seq > through).collect();
+            let count = without_blocked(read, room, user, unread)?.len().min(left);
             left -= count;
             counts.extend((count > 0).then_some((thread, count as u64)));
         }

@@ -196,16 +196,18 @@ fn mentions_from_before_a_block_do_not_count_and_displace_no_later_one() {
         ("raise-version 7", 1),
         ("create-user eve", 1),
         ("put-member r eve", 1),
+        ("@eve send r look mentions=max", 1),
+        (&super::MENTION_IN_1.replace("@ida", "@eve"), 1),
         ("@ida send r look mentions=max", 100),
-        (super::MENTION_IN_1, 1),
+        (super::MENTION_IN_1, 100),
         ("@max block ida", 1),
         ("@eve send r look mentions=max", 1),
     ]);
     let counts = unread(&world).0;
-    assert_eq!((counts.mentions, counts.thread_mentions), (1, 0));
+    assert_eq!((counts.mentions, counts.thread_mentions), (2, 1));
     apply_all(&mut world, ["@max unblock ida".to_owned()]);
     let counts = unread(&world).0;
-    assert_eq!((counts.mentions, counts.thread_mentions), (100, 1));
+    assert_eq!((counts.mentions, counts.thread_mentions), (100, 100));
 }
 
 #[test]
