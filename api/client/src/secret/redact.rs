@@ -6,9 +6,10 @@ use std::path::Path;
 
 /// The minimum length of a key or token.
 const SECRET_CHARS_MIN: usize = 32;
-/// The prefixes of session and refresh tokens, join tokens, keys for bots, password reset tokens, incoming hook tokens and outgoing
-/// hook secrets.
-const PREFIXES: [&str; 9] = ["qst_", "qrt_", "qj1_", "qsk_", "qpt_", "qih_", "qil_", "qml_", "whsec_"];
+/// The prefixes of all tokens, keys and secrets that the nodes generate.
+const PREFIXES: &[&str] = &[
+    "qst_", "qrt_", "qat_", "qar_", "qj1_", "qsk_", "qpt_", "qih_", "qil_", "qml_", "whsec_",
+];
 /// The minimum length of a token after its prefix. A shorter word is assumed to be a name.
 const AFTER_PREFIX_MIN: usize = 24;
 const EXTENSIONS: [&str; 7] = [".key", ".pem", ".crt", ".cer", ".txt", ".toml", ".json"];
@@ -133,6 +134,7 @@ mod tests {
             ),
             (format!("no room qst_{hex}."), "no room qst_[redacted]."),
             (format!("no user qsk_{hex}"), "no user qsk_[redacted]"),
+            (format!("qat_{hex} qar_{hex}"), "qat_[redacted] qar_[redacted]"),
             (
                 format!("node's id: \"{hex}\" is wrong"),
                 "node's id: \"[redacted]\" is wrong",
