@@ -133,7 +133,9 @@ test("on a phone: a report leads to a removal, a ban and a suspension, and is cl
   const [eve, bo] = [await fixture.newUser(t, "eve"), await fixture.newUser(t, "bo")];
   const room = await bo.join("market", { create: true });
   const theirs = await eve.join("market");
-  const { seq } = await theirs.send(`<img src=x> https://example.org/${"long".repeat(30)}`);
+  const { seq } = await theirs.send(`<img src=x> https://example.org/${"long".repeat(30)}`, {
+    buttons: [{ id: "buy", label: "购买" }],
+  });
   await room.report(seq, "广告");
   await theirs.edit(seq, "早上好");
   await eve.quorate.patch("/v1/users/{user}", { path: { user: "eve" }, body: { user: "eva" } });
@@ -148,7 +150,7 @@ test("on a phone: a report leads to a removal, a ban and a suspension, and is cl
   await press(page, "删除消息");
   await confirm(page, "删除");
   await page.getByText("早上好").waitFor({ state: "detached" });
-  await page.getByText("<img src=x>").waitFor();
+  await page.getByText(/<img src=x>.*\[购买\]/s).waitFor();
   for (const action of ["封禁", "停用"]) {
     await press(page, action);
     await page.getByLabel("原因").fill("广告");

@@ -191,7 +191,7 @@ function Time({ at }: { at: string }): VNode {
 
 /** Shows a message as plain text. Its links and files are not opened, because they may be what was reported. */
 function Quote({ message, caption }: { message: Message; caption: string }): VNode {
-  const { text, html = "", files = [], attributes } = message;
+  const { text, html = "", files = [], buttons = [], attributes } = message;
   // The components of 0.2.0 show an app's attribute in place of the text, so it may be what was reported.
   const apps = attributes?.matrix_html;
   return (
@@ -203,6 +203,7 @@ function Quote({ message, caption }: { message: Message; caption: string }): VNo
           html,
           typeof apps === "string" && apps !== html ? apps : "",
           ...files.map(({ name = t.file }) => `📎 ${name.replace(/\p{Bidi_Control}/gu, "")}`),
+          ...buttons.map(({ label }) => `[${label}]`),
         ]
           .filter(Boolean)
           .join("\n")
