@@ -201,7 +201,7 @@ fn check_push_apps(node: &Node, found: &mut Findings) {
     }
 }
 
-fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings) {
+fn check_settings(Examination { cluster, nodes, .. }: &Examination, found: &mut Findings) {
     // For each setting, the nodes grouped by their value.
     let mut settings = BTreeMap::<&str, BTreeMap<String, Vec<u64>>>::new();
     let mut versions = BTreeMap::<String, Vec<u64>>::new();
@@ -210,7 +210,9 @@ fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings)
         if let Some(digest) = node.metrics.value("quorate_tls_authorities_digest") {
             authorities.entry(digest as u64).or_default().push(node.id);
         }
-        for sample in node.metrics.all("quorate_setting_info") {
+        // A node that is joining has not received the stored settings yet.
+        let is_joining = !cluster.nodes.is_empty() && node.view.as_ref().is_some_and(|view| view.nodes.is_empty());
+        for sample in node.metrics.all("quorate_setting_info").filter(|_| !is_joining) {
             let values = settings.entry(sample.label("name")).or_default();
             values
                 .entry(sample.label("value").to_owned())
@@ -327,9 +329,9 @@ fn check_member(examination: &Examination, member: &ClusterNode, found: &mut Fin
     } else if !cut_off_from.is_empty() {
         let view = node.and_then(|node| node.view.as_ref());
         let advice = if view.is_some_and(|view| view.nodes.is_empty()) {
-            "It belongs to no cluster yet, so read its log first. A node with restored or recovered data does not \
-             answer nodes that still have their old directories. Otherwise check that address, firewalls and the peer \
-             certificates."
+            "If it has just been added, wait a minute. It belongs to no cluster yet, so read its log first. A node with \
+             restored or recovered data does not answer nodes that still have their old directories. Otherwise check \
+             that address, firewalls and the peer certificates."
         } else {
             "Check that address, firewalls and the peer certificates. The logs of both sides give the cause."
         };
@@ -553,6 +555,15 @@ mod tests {
                 "{line}"
             );
         }
+    }
+
+    #[test]
+    fn the_settings_of_a_joining_node_are_not_compared() {
+        let mut examination = healthy();
+        examination.nodes[2].metrics = Metrics::parse(&HEALTHY.replace("\"on\"", "\"off\""));
+        assert_eq!(kinds(&examination), [("setting", None)]);
+        examination.nodes[2].view.as_mut().expect("it has one").nodes.clear();
+        assert!(!kinds(&examination).contains(&("setting", None)));
     }
 
     #[test]
