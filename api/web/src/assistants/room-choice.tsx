@@ -64,7 +64,7 @@ export function RoomChoice({ chosen, onChange }: Properties): VNode {
             </span>
           </label>
         ))}
-        {shown.length === 0 && <small>{texts.noMatch}</small>}
+        {shown.length === 0 && <small>{wanted ? texts.noMatch : texts.noRooms}</small>}
       </div>
       <div class="assistant-count">
         <span role="status">{texts.count(chosen.size)}</span>
