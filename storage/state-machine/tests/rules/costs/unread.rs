@@ -204,7 +204,8 @@ fn mentions_from_before_a_block_do_not_count_and_displace_no_later_one() {
         ("@eve send r look mentions=max", 1),
     ]);
     let counts = unread(&world).0;
-    assert_eq!((counts.mentions, counts.thread_mentions), (2, 1));
+    // The mention in the thread is in both counts.
+    assert_eq!((counts.mentions, counts.thread_mentions), (3, 1));
     apply_all(&mut world, ["@max unblock ida".to_owned()]);
     let counts = unread(&world).0;
     assert_eq!((counts.mentions, counts.thread_mentions), (100, 100));
