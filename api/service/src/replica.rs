@@ -98,6 +98,7 @@ pub trait Replica: Send + Sync + 'static {
     }
 
     /// Returns [`Replica::now`] in milliseconds since 1970.
+    #[doc(hidden)]
     fn now_ms(&self) -> u64 {
         self.now().as_millisecond().unsigned_abs()
     }

@@ -2,6 +2,7 @@
 
 pub const AVATAR: &str = "m.room.avatar";
 /// The membership of a device in the call of a room, as Element Call sends it.
+#[doc(hidden)]
 pub const CALL_MEMBER: &str = "org.matrix.msc3401.call.member";
 pub const CANONICAL_ALIAS: &str = "m.room.canonical_alias";
 pub const CREATE: &str = "m.room.create";

@@ -6,7 +6,7 @@
 //! when they are deleted. Nothing remains of other users.
 //!
 //! Lifting what a user has inherited must not free a predecessor who can come back. That one keeps a row of their own,
-//! which [spares](Spared) the user.
+//! which spares the user (`Spared`).
 
 use blake2::{Blake2b256, Digest};
 

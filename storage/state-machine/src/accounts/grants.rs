@@ -1,7 +1,7 @@
 //! Grants: the reasons why something may act for a user (docs/adr/0055-grants.md).
 //!
-//! Everything that acts for a user is a [`Delegation`] of some [`Kind`]. It stores a [`Grant`], and each use asks
-//! [`Delegation::standing`] whether that stands, rests or has ended.
+//! Everything that acts for a user is a `Delegation` of some [`Kind`]. It stores a `Grant`, and each use asks
+//! `Delegation::standing` whether that stands, rests or has ended.
 //!
 //! This file has the secrets that an admin gives out in another user's name: sessions, password reset tokens and
 //! incoming hooks. The admin has seen each, so it works only while they are an admin. Tokens and hooks are checked when

@@ -1,8 +1,8 @@
 //! Invitations. An invited user is not a member yet, but may join the room.
 //!
 //! The invitations of a [retained](crate::undo) user keep their rows, but nobody sees them.
-//! An invitation that has [ended](InvitationRow::has_ended) with its inviter keeps its rows too.
-//! So does one that is [hidden](is_hidden) from its user, who ignores the inviter. Everybody else sees it as usual.
+//! An invitation that has ended with its inviter keeps its rows too.
+//! So does one that is hidden from its user, who ignores the inviter. Everybody else sees it as usual.
 //! If another member invites the user too, the user alone sees it as that member's.
 
 use crate::access::bans;

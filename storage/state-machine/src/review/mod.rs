@@ -1,6 +1,6 @@
 //! Reviews of access: what acts in a user's name, what leads into a room, and what others would lose with a user.
 //!
-//! Nothing is stored for these lists. Each kind is read from its own rows, together with the [`Ending`] that ends it.
+//! Nothing is stored for these lists. Each kind is read from its own rows, together with the `Ending` that ends it.
 //! So a list and the command that ends an entry cannot disagree about what exists.
 
 mod cluster;

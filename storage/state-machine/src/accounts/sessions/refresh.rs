@@ -2,7 +2,7 @@
 //!
 //! The node forgets the token with which such a session began. Its hash remains the session's key, so a refresh changes
 //! nothing that belongs to the session. A refresh token works until a newer pair is used, because an answer can be lost.
-//! From cluster version 7 it then has a [grace](super::grace).
+//! From cluster version 7 it then has a grace (`super::grace`).
 
 use super::apps::{self, APPS, App};
 use super::grace::{GRACE_MS, ReplacedTokens};

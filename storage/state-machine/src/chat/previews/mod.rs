@@ -4,7 +4,7 @@
 //! cannot forge it and pages of messages stay small.
 //!
 //! Apply parses neither Markdown nor HTML, so the leader decides which link of a formatted message is the first. Apply
-//! only knows the [`evident_link`]. Any other link's preview is tied to one revision of the message.
+//! only knows the `evident_link`. Any other link's preview is tied to one revision of the message.
 
 pub mod fetching;
 pub mod links;

@@ -98,6 +98,7 @@ impl TypedQuery for GetNotices<'_> {
 
 /// Reads a notification again before it is sent. It parses the text only if the message has changed. Root only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[doc(hidden)]
 pub struct RefreshNotice<'a>(pub &'a Notification);
 
 impl TypedQuery for RefreshNotice<'_> {

@@ -1,6 +1,6 @@
 //! The one rule that says whether something concerns a person, and why.
 //!
-//! [`concern`] gives the reason. [`Recipient::pending`] also applies the person's level and what they have read. Pushes,
+//! `concern` gives the reason. `Recipient::pending` also applies the person's level and what they have read. Pushes,
 //! digests, the list of mentions and [`GetConcern`] all ask here. They only choose the candidates and the moment.
 //! Matrix's push rules decide for Matrix pushers.
 

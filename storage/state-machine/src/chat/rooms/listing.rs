@@ -1,4 +1,4 @@
-//! Creates rooms that are in no list, and changes whether a room is listed. [`crate::access::listing`] reads that fact.
+//! Creates rooms that are in no list, and changes whether a room is listed. `crate::access::listing` reads that fact.
 
 use super::CreateRoom;
 use crate::access::event_kinds::CANONICAL_ALIAS;

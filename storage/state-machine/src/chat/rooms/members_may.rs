@@ -1,4 +1,4 @@
-//! Says what a room's plain members may do. [`crate::access::roles`] applies it.
+//! Says what a room's plain members may do. `crate::access::roles` applies it.
 //!
 //! A native room stores it, and shows it as power levels. A Matrix room has only its power levels.
 
