@@ -380,33 +380,22 @@ pub(crate) fn count<V: View + ?Sized>(
     user: UserId,
     behind: Seq,
 ) -> Result<u64, Fatal> {
-    let unread = |user, reverse, limit| {
+    let unread = |user, limit| {
         let key_of = |seq| at::Mention { room, user, seq }.encode(read.space);
         let (from, to, mut seqs) = (key_of(Seq(behind.0 + 1)), key_of(Seq(u64::MAX)), Vec::new());
-        read.view.visit(&from, &to, reverse, limit, &mut |key, _| {
+        read.view.visit(&from, &to, false, limit, &mut |key, _| {
             seqs.push(at::Mention::decode(key)?.seq);
             Ok(())
         })?;
         Ok::<_, Fatal>(seqs)
     };
-    let of_room = without_blocked(read, room, user, unread(UserId::ROOT, false, MENTIONS_COUNTED_MAX)?)?.len();
-    let limit = MENTIONS_COUNTED_MAX - of_room;
-    let oldest = unread(user, false, limit)?;
-    let has_more = oldest.len() == limit;
-    let last = oldest.last().copied();
-    let mut by_name = without_blocked(read, room, user, oldest)?.len();
-    // Many mentions from before a block must not displace later ones. Only this case pays for a reverse scan.
-    if has_more && by_name < limit {
-        let mut newest = unread(user, true, limit)?;
-        newest.retain(|seq| Some(*seq) > last);
-        by_name = limit.min(by_name + without_blocked(read, room, user, newest)?.len());
-    }
-    Ok((of_room + by_name) as u64)
+    let of_room = without_blocked(read, room, user, unread(UserId::ROOT, MENTIONS_COUNTED_MAX)?)?.len();
+    Ok((of_room + unread(user, MENTIONS_COUNTED_MAX - of_room)?.len()) as u64)
 }
 
-/// Leaves out the messages whose sender the user has blocked. Only readers can do that, because a mention may be older
-/// than the block, and a mention of the whole room is one row for all members.
-pub(crate) fn without_blocked<V: View + ?Sized>(
+/// Leaves out the messages whose sender the user has blocked. A mention of the whole room is one row for all members, so
+/// only its readers can do that.
+fn without_blocked<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
     user: UserId,

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use super::reading::last_reply_through;
 use super::{LastReplyRow, ListThreads, Thread, ThreadReadRow, ThreadRow, render};
-use crate::chat::mentions::{MENTIONS_COUNTED_MAX, ThreadMentionRow, without_blocked};
+use crate::chat::mentions::{MENTIONS_COUNTED_MAX, ThreadMentionRow};
 use crate::chat::uncounted::Uncounted;
 use crate::engine::prelude::*;
 
@@ -172,9 +172,11 @@ fn count_mentions<V: View + ?Sized>(
         if left > 0 && read.row(at::Thread { room, seq: thread })?.is_some() {
             let receipt = read.row(at::ThreadRead { room, user, thread })?.unwrap_or_default();
             let through = receipt.seq.max(member.joined_seq);
-            let seqs = of_thread.iter().map(|mention| mention.seq);
-            let unread = seqs.filter(|seq| *seq > through).collect();
-            let count = without_blocked(read, room, user, unread)?.len().min(left);
+            let count = of_thread
+                .iter()
+                .filter(|mention| mention.seq > through)
+                .count()
+                .min(left);
             left -= count;
             counts.extend((count > 0).then_some((thread, count as u64)));
         }

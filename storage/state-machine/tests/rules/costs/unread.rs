@@ -191,27 +191,6 @@ fn mentions_in_threads_are_counted_up_to_100() {
 }
 
 #[test]
-fn mentions_from_before_a_block_do_not_count_and_displace_no_later_one() {
-    let mut world = world_with_threads(&[
-        ("raise-version 7", 1),
-        ("create-user eve", 1),
-        ("put-member r eve", 1),
-        ("@eve send r look mentions=max", 1),
-        (&super::MENTION_IN_1.replace("@ida", "@eve"), 1),
-        ("@ida send r look mentions=max", 100),
-        (super::MENTION_IN_1, 100),
-        ("@max block ida", 1),
-        ("@eve send r look mentions=max", 1),
-    ]);
-    let counts = unread(&world).0;
-    // The mention in the thread is in both counts.
-    assert_eq!((counts.mentions, counts.thread_mentions), (3, 1));
-    apply_all(&mut world, ["@max unblock ida".to_owned()]);
-    let counts = unread(&world).0;
-    assert_eq!((counts.mentions, counts.thread_mentions), (100, 100));
-}
-
-#[test]
 fn a_page_of_mentions_costs_the_same_however_long_the_history_is() {
     let [short, long] = [1, 5].map(|batches| {
         let world = world_with_threads(&[VERSION_5, ("batch r x mentions=max times=200", batches)]);
