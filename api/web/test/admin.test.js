@@ -133,7 +133,8 @@ test("on a phone: a report leads to a removal, a ban and a suspension, and is cl
   const [eve, bo] = [await fixture.newUser(t, "eve"), await fixture.newUser(t, "bo")];
   const room = await bo.join("market", { create: true });
   const theirs = await eve.join("market");
-  const { seq } = await theirs.send(`<img src=x> https://example.org/${"long".repeat(30)}`, {
+  const { seq } = await theirs.send({
+    text: `<img src=x> https://example.org/${"long".repeat(30)}`,
     buttons: [{ id: "buy", label: "购买" }],
   });
   await room.report(seq, "广告");
