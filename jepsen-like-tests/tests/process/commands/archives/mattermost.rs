@@ -59,17 +59,17 @@ mod long {
         assert_eq!(
             site.transcript().await,
             "\
-    direct: (direct) ines.s* jon*
-      00:00:05 jon: hi
-    land-quay (group)
-    sea-crew (group) ines.s* jon
-      00:00:04 jon: chart | [file: secret.txt] chart.txt=north
-    sea-quay (public) ines.s jon
-      00:00:02 jon: Ask @ines.s. Not a@jon or @nobody mentions=[ines.s] attributes={edited_at:1970-01-01T00:00:09.000Z} jon+👍
-      00:00:01 jon: early reply thread=1
-      00:00:02 jon: same millisecond in #sea-crew, ~none attributes={room_links:[sea-crew]}
-      00:00:03 tides: High tide
-    "
+direct: (direct) ines.s* jon*
+  00:00:05 jon: hi
+land-quay (group)
+sea-crew (group) ines.s* jon
+  00:00:04 jon: chart | [file: secret.txt] chart.txt=north
+sea-quay (public) ines.s jon
+  00:00:02 jon: Ask @ines.s. Not a@jon or @nobody mentions=[ines.s] attributes={edited_at:1970-01-01T00:00:09.000Z} jon+👍
+  00:00:01 jon: early reply thread=1
+  00:00:02 jon: same millisecond in #sea-crew, ~none attributes={room_links:[sea-crew]}
+  00:00:03 tides: High tide
+"
         );
     }
 }

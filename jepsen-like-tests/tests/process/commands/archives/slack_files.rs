@@ -131,12 +131,12 @@ mod long {
         assert_eq!(
             site.transcript().await,
             "\
-    crew (group) ines jon
-      00:00:01 ines: **one** attributes={format:markdown} _a_=north closed=north jon+:oar:
-      00:00:02 ines: second b=north
-      00:00:03 ines:\x20
-      00:00:04 ines: mine c=north
-    "
+crew (group) ines jon
+  00:00:01 ines: **one** attributes={format:markdown} _a_=north closed=north jon+:oar:
+  00:00:02 ines: second b=north
+  00:00:03 ines:\x20
+  00:00:04 ines: mine c=north
+"
         );
         assert_eq!(site.get("/v1/users/jon").await["avatar"], Value::Null);
         let emoji = site.get("/v1/emoji").await;

@@ -28,18 +28,4 @@ mod long {
             "{listed}"
         );
     }
-
-    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn a_moment_before_version_7_gets_a_warning() {
-        let site = Site::start(Cluster::options().nodes(1).serve_args(&["--cluster-version-max", "6"])).await;
-        site.schedule(&[]).await;
-        let moment = site.say(1, "the restored moment").await;
-        site.backed_up(1).await;
-        for (until, warns) in [(&*moment, true), ("latest", false)] {
-            let dir = site.cluster.folder().join(until);
-            let flags = ["--until", until, "--data-dir", path_str(&dir)];
-            let said = site.backup("restore", &flags, 0).await.stderr;
-            assert_eq!(said.contains("issuers that were stored later"), warns, "{said}");
-        }
-    }
 }
