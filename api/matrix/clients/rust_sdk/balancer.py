@@ -32,8 +32,8 @@ class Handler(BaseHTTPRequestHandler):
                 response = httpx.Response(502, text=repr(error))
                 break
             self.server.answers.append(response)
+            self.server.before_answer(response)
             break
-        self.server.before_answer(response)
         # The SDK abandons a sync when it wants other rooms.
         with suppress(ConnectionError):
             self.send_response(response.status_code)

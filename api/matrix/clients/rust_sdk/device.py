@@ -135,10 +135,11 @@ class Device:
 
     async def open(self, room_id):
         await until(lambda: self.membership(room_id), sdk.Membership.JOINED)
-        await self.service.subscribe_to_rooms([room_id])
         room = self.service.room(room_id)
         chat = Chat(room, await room.timeline())
         self.handles.append(await chat.timeline.add_listener(chat))
+        # Subscribe last. A timeline that the SDK builds while events arrive can show them twice (its issue 4758).
+        await self.service.subscribe_to_rooms([room_id])
         return chat
 
     async def accept(self, room_id):
