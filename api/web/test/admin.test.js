@@ -145,7 +145,7 @@ test("on a phone: a report leads to a removal, a ban and a suspension, and is cl
   await page.getByText("eva 发送的内容").waitFor();
   assert.deepEqual(
     (await page.locator("blockquote").allInnerTexts()).map((text) => text.slice(0, 11)),
-    ["<img src=x>", "早上好"],
+    ["<img src=x>", "早上好\n[购买]"],
   );
   await checkAppearance(page, "phone-admin-reports");
   await press(page, "删除消息");
