@@ -175,13 +175,18 @@ pub fn encode_formed<T: Encode>(kind: Kind, value: &T) -> Vec<u8> {
 
 /// Like `encode_formed`, but leaves out the fields that are newer than cluster version `version`.
 pub fn encode_formed_for<T: Encode>(version: u32, kind: Kind, value: &T) -> Vec<u8> {
+    let newest = u8::try_from(version).unwrap_or(u8::MAX);
     with_scratch(|scratch| {
         append(scratch, kind, kind.oldest_form(), value);
-        let (_, needed) = FORM.get();
-        let form = u8::try_from(version).unwrap_or(u8::MAX).min(needed);
-        if form >= FORMS_FROM && form > kind.oldest_form() {
+        // A field that was left out can contain newer fields, which only the next pass finds.
+        loop {
+            let (form, needed) = FORM.get();
+            let next = needed.min(newest);
+            if next < FORMS_FROM || next <= form {
+                break;
+            }
             scratch.clear();
-            append(scratch, kind, form, value);
+            append(scratch, kind, next, value);
         }
     })
 }
@@ -353,6 +358,17 @@ mod tests {
         );
         // The format version (form) of one value must not carry over to the next value that is encoded.
         assert_eq!(form(&encode_formed(Kind::ENVELOPE, &new(None))), Some(FORM_FIRST));
+    }
+
+    #[test]
+    fn a_newer_field_inside_a_new_field_is_kept() {
+        type Nested = Since<4, (u8, Since<5, (u8, Since<7, u8>)>)>;
+        let value: Nested = Since((1, Since((2, Since(3)))));
+        let bytes = encode_formed(Kind::ENVELOPE, &value);
+        assert_eq!(decode_formed::<Nested>(Kind::ENVELOPE, &bytes).unwrap(), value);
+        let older = encode_formed_for(6, Kind::ENVELOPE, &value);
+        let without: Nested = Since((1, Since((2, Since(0)))));
+        assert_eq!(decode_formed::<Nested>(Kind::ENVELOPE, &older).unwrap(), without);
     }
 
     #[test]
