@@ -9,6 +9,7 @@ use std::time::Duration;
 pub use quorate_cli::terminal::exit::print_last_line;
 use quorate_storage::FatalHook;
 use tokio::runtime::{Handle, RuntimeFlavor};
+use tokio_util::sync::CancellationToken;
 
 #[doc(hidden)]
 pub use self::{print_last_line as tell_last, run_blocking_io as run_blocking, spawn_critical as spawn_vital};
@@ -24,6 +25,16 @@ pub fn spawn_critical(name: &'static str, on_fatal: FatalHook, task: impl Future
             _ => {}
         }
     });
+}
+
+/// Runs the task, and does not poll it again once the token is cancelled. The token's own `run_until_cancelled` polls
+/// it once more, so the task would report the errors that the cancellation has caused.
+pub(crate) async fn until_cancelled(token: CancellationToken, task: impl Future<Output = ()>) {
+    tokio::select! {
+        biased;
+        () = token.cancelled() => {}
+        () = task => {}
+    }
 }
 
 /// Runs blocking disk work on a blocking thread, and waits for it. A panic is returned as an error.
@@ -79,5 +90,25 @@ impl FailureLog {
             tracing::warn!(reason, "{message}");
         }
         self.0 = reason;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn a_task_does_not_see_its_own_cancellation() {
+        let token = CancellationToken::new();
+        let task = async {
+            token.cancelled().await;
+            panic!("the task ran after the cancellation");
+        };
+        let mut running = Box::pin(until_cancelled(token.clone(), task));
+        assert_eq!((&mut running).now_or_never(), None);
+        token.cancel();
+        assert_eq!(running.now_or_never(), Some(()));
     }
 }

@@ -183,8 +183,10 @@ impl<S: StateStore> Consensus<S> {
 
     /// Like [`Self::spawn`], but the task ends when shutdown begins.
     pub(crate) fn spawn_until_stopping(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
-        let task = self.stopping.clone().run_until_cancelled_owned(Box::pin(task));
-        self.spawn(name, async { task.await.unwrap_or_default() });
+        self.spawn(
+            name,
+            crate::tasks::until_cancelled(self.stopping.clone(), Box::pin(task)),
+        );
     }
 
     /// Runs the task until it ends or the Raft core has stopped.
