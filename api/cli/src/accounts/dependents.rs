@@ -12,7 +12,7 @@ use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, quote_for_shell};
 
 /// The maximum number of entries that a warning names.
-const NAMED_MAX: usize = 20;
+pub(super) const NAMED_MAX: usize = 20;
 
 const HELP: &str = "\
 Under the policy's strict_grants, the passwords, identities and roles that an admin has set for others

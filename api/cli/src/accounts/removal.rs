@@ -7,6 +7,7 @@ use quorate_client::{Client, Error, wire};
 use serde_json::json;
 
 use super::{access, dependents};
+use crate::pagination;
 use crate::terminal::exit::Failure;
 use crate::terminal::output::{Output, quote_for_shell};
 use crate::terminal::status_line::StatusLine;
@@ -63,17 +64,16 @@ impl Remove {
         }
         wanted.user_id = Some(client.user(&user).await?.id);
         let removal = remove(client, &user, &wanted, output).await?;
-        let note_keys = || {
-            dependents
-                .iter()
-                .filter_map(ended_key)
-                .for_each(|line| output.note(&line))
-        };
+        let mut notes = Vec::from_iter(dependents.iter().filter_map(ended_key));
+        if removal.deleted && !self.take_over {
+            notes.extend(new_owners(client, &dependents).await);
+        }
+        let print_notes = || notes.iter().for_each(|line| output.note(line));
         if removal.deleted && removal.left.is_empty() {
             output.value(&removal, || {
                 format!("{user} is removed, and nothing is left in their name")
             })?;
-            note_keys();
+            print_notes();
             return Ok(());
         }
         output.table(&removal, &access::COLUMNS, || {
@@ -87,7 +87,7 @@ impl Remove {
         };
         output.note(text);
         access::note_staying(&removal.left, output);
-        note_keys();
+        print_notes();
         Ok(())
     }
 }
@@ -114,6 +114,31 @@ fn ended_key(it: &wire::Dependent) -> Option<String> {
     Some(format!(
         "the key {name} of {user} has ended: make a new one with `{command}`"
     ))
+}
+
+/// Says who owns each of the first rooms that only the removed person had owned.
+async fn new_owners(client: &Client, dependents: &[wire::Dependent]) -> Vec<String> {
+    let owned = dependents.iter().filter(|it| it.kind == "room");
+    let (mut rooms, mut lines) = (owned.filter_map(|it| it.room.as_deref()), Vec::new());
+    for room in rooms.by_ref().take(dependents::NAMED_MAX) {
+        let page = async |limit, cursor: Option<String>| {
+            let page = client.members(room, limit, cursor.as_deref()).await?;
+            Ok((page.members, page.next_cursor))
+        };
+        // The caller's own role may have ended with the user.
+        let Ok(members) = pagination::all(None, page).await else {
+            continue;
+        };
+        let room = quote_for_shell(room);
+        lines.push(match members.iter().find(|it| it.role == wire::Role::Owner) {
+            Some(owner) => format!("{} now owns the room {room}", owner.user),
+            None => format!("the room {room} has no owner: name one with `quorate room add {room} USER --role owner`"),
+        });
+    }
+    if rooms.next().is_some() {
+        lines.push("`quorate room members ROOM` shows the owner of each other room".to_owned());
+    }
+    lines
 }
 
 async fn remove(

@@ -8,3 +8,4 @@ mod doctor;
 mod export;
 mod import;
 mod invitations;
+mod removal;
