@@ -7,6 +7,7 @@ use quorate_client::wire;
 use quorate_service::auth::token::hex_digest;
 use quorate_service::names::{is_standard_emoji, standard_emoji};
 use quorate_state_machine::chat::mentions::MENTIONS_MAX;
+use quorate_state_machine::chat::mentions::quotations::own_words;
 use quorate_state_machine::names;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -72,7 +73,8 @@ impl Tool for SendMessage {
             }
             _ => return Err(Failure::arguments("give either `room` or `to`")),
         };
-        let names = names_in(&self.text);
+        let own = own_words(&self.text);
+        let names = names_in(&own);
         let found: wire::MentionLookup = match names.is_empty() {
             true => wire::MentionLookup::default(),
             false => (v1.get(Target::new(wire::LOOK_UP_MENTIONS, [&room]).with_each("name", names))).await?,
@@ -106,10 +108,10 @@ impl Tool for SendMessage {
     }
 }
 
-/// Returns the names after an `@`, outside code.
+/// Returns the names after an `@`.
 fn names_in(text: &str) -> BTreeSet<&str> {
-    let words = text.split('`').step_by(2).flat_map(str::split_whitespace);
-    let names = words
+    let names = text
+        .split_whitespace()
         .filter_map(|word| word.trim_start_matches(['(', '*', '"']).strip_prefix('@'))
         .map(|name| name.trim_end_matches(['.', ',', ':', ';', '!', '?', ')', '*', '"']))
         .map(|name| name.strip_suffix("'s").unwrap_or(name));

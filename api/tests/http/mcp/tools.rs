@@ -121,7 +121,7 @@ async fn a_repeated_send_is_stored_once_and_names_the_assistant() {
         let arguments = json!({"room": "tea", "text": text, "idempotency_key": "1"});
         team.call(&token, "send_message", arguments).await
     };
-    let text = "Tea, @bob? Not `@ann`, nor @cyd.";
+    let text = "> @ann has asked.\n\nTea, @bob? Not `@ann`, nor @cyd.";
     team.node
         .replica
         .fail_next_write(ReplicaError::CommitUnknown("the leader died".to_owned()));
