@@ -92,7 +92,7 @@ pub struct Error {
     pub position: Option<Position>,
     /// Whether the refusal is the stored result of an earlier request with the same idempotency key.
     pub replayed: bool,
-    /// For an expired position, the oldest position from which this node can resume.
+    /// For an expired position, the node's current position, from which the client can start again.
     pub oldest: Option<Box<Position>>,
 }
 

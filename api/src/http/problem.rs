@@ -119,7 +119,7 @@ pub(crate) struct Problem {
     outcome_unknown: bool,
     cause: Option<Cause>,
     headers: Vec<(HeaderName, HeaderValue)>,
-    /// For 410, the oldest position from which this node can resume.
+    /// For 410, the node's current position, from which the client can start again.
     oldest: Option<String>,
     /// For 409 `lock_held`, the holders and waiters of the lock.
     held: Option<Box<HeldBy>>,

@@ -152,7 +152,7 @@ pub struct RoomExpired {
     pub room: String,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
-    /// The oldest available position. Read the room's history, then resume from this position.
+    /// The node's current position. Read the room's history, then resume from this position.
     pub oldest: String,
 }
 

@@ -8282,7 +8282,7 @@ export interface components {
         };
         /** @description The stream's position has expired, so the events after it cannot be delivered. */
         RoomExpired: {
-            /** @description The oldest available position. Read the room's history, then resume from this position. */
+            /** @description The node's current position. Read the room's history, then resume from this position. */
             oldest: string;
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
