@@ -5,7 +5,7 @@ from oauth.plain_app import REFRESHES_UNTIL_OLD
 from people import CLIENT, CLIENT_V1, HTTP, ROOT, User, ok, text
 
 from local_nodes import until
-from support import URLS, long, unique
+from support import ROOT_TOKEN, URLS, long, unique
 
 UNKNOWN = (401, "M_UNKNOWN_TOKEN")
 TOKEN_STAGE = "m.login.registration_token"
@@ -91,6 +91,35 @@ def test_an_openid_token_only_names_its_user_and_ends_with_the_session(ada, bob)
     assert error_of(NOBODY.request("POST", f"{CLIENT}/login", login)) == FORBIDDEN
     ok(ada.request("POST", f"{CLIENT}/logout", {}))
     assert error_of(NOBODY.request("GET", userinfo, access_token=token)) == UNKNOWN
+
+
+@long
+def test_the_stored_data_is_not_enough_to_make_a_login_token_or_an_openid_token(tmp_path):
+    nobody, file, other = User("nobody", None, OWN_URL), tmp_path / "root-token", "another-root-token-" * 2
+
+    def node_with(*root_tokens):
+        file.touch(0o600)
+        file.write_text("\n".join(root_tokens))
+        return own_node(tmp_path, "--root-token-file", str(file))
+
+    def new_tokens():
+        login = ok(ada.request("POST", f"{CLIENT_V1}/login/get_token", {"auth": ada.auth()}))["login_token"]
+        return login, ok(ada.request("POST", f"{CLIENT}/user/{ada.id}/openid/request_token", {}))["access_token"]
+
+    def statuses(login, openid):
+        signed_in = nobody.request("POST", f"{CLIENT}/login", {"type": "m.login.token", "token": login})
+        checked = nobody.request("GET", "/_matrix/federation/v1/openid/userinfo", access_token=openid)
+        return signed_in.status_code, checked.status_code
+
+    with node_with(ROOT_TOKEN) as root:
+        enable_matrix(root)
+        ada = Device.of_new_user("ada", OWN_URL, password=PASSWORD)
+        first, second = new_tokens(), new_tokens()
+    with node_with(other, ROOT_TOKEN):
+        assert statuses(*first) == (200, 200)
+    with node_with(other):
+        assert statuses(*second) == (403, 401)
+        assert statuses(*new_tokens()) == (200, 200)
 
 
 def test_whois_is_for_the_user_and_admins_and_an_unconfirmed_address_is_not_listed(bob):

@@ -9,6 +9,7 @@ use aws_lc_rs::aead::{AES_256_GCM_SIV, Aad, LessSafeKey, NONCE_LEN, Nonce, Unbou
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use quorate_state_machine::accounts::one_time::{GetSignInKey, KeepSignInKey, USED_KEPT_MS};
+use quorate_state_machine::engine::version::GetVersion;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -16,6 +17,9 @@ use crate::context::Context;
 use crate::error::{Error, Kind};
 use crate::replica::Level;
 use crate::service::Service;
+
+/// From this cluster version on, all nodes derive the key of credentials from the root token.
+const KEYS_FROM_ROOT_TOKEN: u32 = 7;
 
 pub(super) trait Sealed: Serialize + DeserializeOwned {
     /// A value of one purpose does not open as another.
@@ -28,12 +32,29 @@ pub(super) struct Opened<T> {
     pub(super) is_late: bool,
 }
 
-pub(super) struct Sealer(LessSafeKey);
+/// The first key seals, and each key opens.
+pub(super) struct Sealer(Vec<LessSafeKey>);
 
 impl Sealer {
+    /// For values that open nothing without a further secret. Anybody who reads a backup can make such a value.
+    pub(super) async fn of(service: &Service, context: &Context<'_>) -> Result<Self, Error> {
+        Ok(Self::new(&[Self::sign_in_key(service, context).await?]))
+    }
+
+    /// For values that prove by themselves who somebody is. Their key also depends on the root token, which is in no
+    /// backup. Such a value ends when the root token that sealed it is no longer accepted.
+    pub(super) async fn for_credentials(service: &Service, context: &Context<'_>) -> Result<Self, Error> {
+        let key = Self::sign_in_key(service, context).await?;
+        let version = service.query_as_root(context, GetVersion::default(), Level::Present);
+        Ok(match &service.accounts.root_token {
+            Some(root) if version.await? >= KEYS_FROM_ROOT_TOKEN => Self::new(&root.derive_keys(&key)),
+            _ => Self::new(&[key]),
+        })
+    }
+
     /// Reads the cluster's key, and creates it if this is the first sign-in that needs one. Once a node has the key, it
     /// needs no leader for this.
-    pub(super) async fn of(service: &Service, context: &Context<'_>) -> Result<Self, Error> {
+    async fn sign_in_key(service: &Service, context: &Context<'_>) -> Result<[u8; 32], Error> {
         let read = |level| service.query_as_root(context, GetSignInKey::default(), level);
         let mut key = read(Level::Present).await?;
         if key.is_none() {
@@ -46,12 +67,12 @@ impl Sealer {
             key = read(Level::Linearizable).await?;
         }
         let key = key.ok_or_else(|| Error::internal("the cluster has not stored its sign-in key", false))?;
-        Ok(Self::new(&key.0))
+        Ok(key.0)
     }
 
-    fn new(key: &[u8; 32]) -> Self {
-        let key = UnboundKey::new(&AES_256_GCM_SIV, key).expect("the key has the algorithm's length");
-        Self(LessSafeKey::new(key))
+    fn new(keys: &[[u8; 32]]) -> Self {
+        let bind = |key: &[u8; 32]| UnboundKey::new(&AES_256_GCM_SIV, key).expect("the key has the algorithm's length");
+        Self(keys.iter().map(bind).map(LessSafeKey::new).collect())
     }
 
     /// Returns the encrypted value, in base64url.
@@ -59,7 +80,7 @@ impl Sealer {
         const { assert!(T::LIFETIME.as_millis() <= USED_KEPT_MS as u128 / 2) };
         let mut bytes = serde_json::to_vec(&(seconds(now + T::LIFETIME), value)).expect("the value is plain data");
         let nonce: [u8; NONCE_LEN] = rand::random();
-        (self.0)
+        (self.0.first().expect("a node accepts at least one root token"))
             .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(T::PURPOSE), &mut bytes)
             .expect("the value is small");
         URL_SAFE_NO_PAD.encode([&nonce[..], &bytes].concat())
@@ -68,11 +89,13 @@ impl Sealer {
     /// Returns `None` unless this cluster sealed the text for this purpose. Only one text opens to each sealed value, so
     /// the text's hash identifies the value.
     pub(super) fn open<T: Sealed>(&self, text: &str, now: SystemTime) -> Option<Opened<T>> {
-        let mut bytes = URL_SAFE_NO_PAD.decode(text).ok()?;
-        let (nonce, rest) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
-        let nonce = Nonce::assume_unique_for_key(*nonce);
-        let plain = self.0.open_in_place(nonce, Aad::from(T::PURPOSE), rest).ok()?;
-        let (ends_s, value): (u64, T) = serde_json::from_slice(plain).ok()?;
+        let bytes = URL_SAFE_NO_PAD.decode(text).ok()?;
+        let (nonce, sealed) = bytes.split_first_chunk::<NONCE_LEN>()?;
+        let (ends_s, value): (u64, T) = self.0.iter().find_map(|key| {
+            let (nonce, mut sealed) = (Nonce::assume_unique_for_key(*nonce), sealed.to_vec());
+            let plain = key.open_in_place(nonce, Aad::from(T::PURPOSE), &mut sealed).ok()?;
+            serde_json::from_slice(plain).ok()
+        })?;
         let is_late = seconds(now) >= ends_s;
         Some(Opened { value, is_late })
     }
@@ -100,7 +123,7 @@ mod tests {
 
     #[test]
     fn a_value_opens_only_unchanged_for_its_purpose_and_in_its_cluster() {
-        let (sealer, now) = (Sealer::new(&[1; 32]), SystemTime::UNIX_EPOCH);
+        let (sealer, now) = (Sealer::new(&[[1; 32]]), SystemTime::UNIX_EPOCH);
         let text = sealer.seal(&17_u8, now);
         let open = |text: &str, after_s| {
             let opened = sealer.open::<u8>(text, now + Duration::from_secs(after_s));
@@ -109,7 +132,7 @@ mod tests {
         assert_eq!(open(&text, 59), Some((17, false)));
         assert_eq!(open(&text, 60), Some((17, true)));
         assert!(sealer.open::<u16>(&text, now).is_none());
-        assert!(Sealer::new(&[2; 32]).open::<u8>(&text, now).is_none());
+        assert!(Sealer::new(&[[2; 32]]).open::<u8>(&text, now).is_none());
         assert_eq!(open(&format!("{text}="), 0), None);
         for index in 0..text.len() {
             assert_eq!(open(&text[..index], 0), None);

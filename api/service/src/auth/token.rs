@@ -216,6 +216,15 @@ impl RootToken {
         self.accepted.borrow().contains(&hash)
     }
 
+    /// Derives a key from `key` and from each accepted token, in the order of the tokens.
+    pub(super) fn derive_keys(&self, key: &[u8; 32]) -> Vec<[u8; 32]> {
+        let derive = |hash: &CtOutput<Blake2b256>| {
+            let derived = Blake2b256::new().chain_update(hash.as_bytes()).chain_update(key);
+            derived.finalize().into()
+        };
+        self.accepted.borrow().iter().map(derive).collect()
+    }
+
     /// Waits until `token` stops being accepted. Used to close streams and sockets that were opened with it.
     pub fn revoked(&self, token: &str) -> impl Future<Output = ()> + Send + use<> {
         let (hash, accepted) = (CtOutput::new(Blake2b256::digest(token)), Arc::clone(&self.accepted));
