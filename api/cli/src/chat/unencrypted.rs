@@ -10,7 +10,7 @@ use crate::terminal::exit::Failure;
 #[derive(Debug, Clone, Copy, clap::Args)]
 pub struct Unencrypted {
     /// Write the text even if the room is end-to-end encrypted. It is then stored unencrypted. Only a Matrix client,
-    /// such as Element, can encrypt it. Needed only at a terminal: a script writes the text without it
+    /// such as Element, can encrypt it. Needed only if standard input and standard error are terminals
     #[arg(long)]
     unencrypted: bool,
 }

@@ -46,7 +46,7 @@ const en = {
   inviters: "Or only administrators and these users",
   defaultRooms: "Default rooms",
   defaultRoomsExplained:
-    "You can choose among your own rooms. Every new person joins them, even private ones. Guests, bots and imported people do not.",
+    "You can choose among your own rooms. Invited people join all of them, and people who sign up by themselves only the open ones. Guests, bots and imported people join none.",
   unknownName: "One of these users or rooms does not exist, or cannot be chosen.",
 
   invited: "You are invited",
@@ -107,7 +107,7 @@ const zh: typeof en = {
   startIn: (rooms) => `默认聊天室：${rooms || "无"}`,
   inviters: "或仅限管理员和以下用户",
   defaultRooms: "默认聊天室",
-  defaultRoomsExplained: "可从你所在的聊天室中选择。每位新成员都会加入，包括私密聊天室；访客、机器人和导入的用户除外。",
+  defaultRoomsExplained: "可从你所在的聊天室中选择。受邀者会加入全部默认聊天室，自行注册者只加入其中公开的；访客、机器人和导入的用户除外。",
   unknownName: "其中有用户或聊天室不存在，或不能选择。",
 
   invited: "你收到了邀请",
