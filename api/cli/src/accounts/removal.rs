@@ -119,15 +119,15 @@ fn ended_key(it: &wire::Dependent) -> Option<String> {
 /// Says who owns each of the first rooms that only the removed person had owned.
 async fn new_owners(client: &Client, dependents: &[wire::Dependent]) -> Vec<String> {
     let owned = dependents.iter().filter(|it| it.kind == "room");
-    let (mut rooms, mut lines) = (owned.filter_map(|it| it.room.as_deref()), Vec::new());
-    for room in rooms.by_ref().take(dependents::NAMED_MAX) {
+    let (rooms, mut lines) = (Vec::from_iter(owned.filter_map(|it| it.room.as_deref())), Vec::new());
+    for &room in rooms.iter().take(dependents::NAMED_MAX) {
         let page = async |limit, cursor: Option<String>| {
             let page = client.members(room, limit, cursor.as_deref()).await?;
             Ok((page.members, page.next_cursor))
         };
         // The caller's own role may have ended with the user.
         let Ok(members) = pagination::all(None, page).await else {
-            continue;
+            break;
         };
         let room = quote_for_shell(room);
         lines.push(match members.iter().find(|it| it.role == wire::Role::Owner) {
@@ -135,8 +135,8 @@ async fn new_owners(client: &Client, dependents: &[wire::Dependent]) -> Vec<Stri
             None => format!("the room {room} has no owner: name one with `quorate room add {room} USER --role owner`"),
         });
     }
-    if rooms.next().is_some() {
-        lines.push("`quorate room members ROOM` shows the owner of each other room".to_owned());
+    if lines.len() < rooms.len() {
+        lines.push("`quorate room members ROOM` shows the owner of a room that is not named here".to_owned());
     }
     lines
 }

@@ -115,8 +115,8 @@ struct Ticket {
     refresh: Option<String>,
 }
 
-/// A [`VerifiedToken`] as JSON, signed with the client's secret. The cluster's own key is in every backup, and must not be
-/// enough to sign in as somebody.
+/// A [`VerifiedToken`] as JSON, signed with the client's secret. Before cluster version 7, the key that seals the ticket
+/// is in every backup, and must not be enough to sign in as somebody.
 #[derive(Serialize, Deserialize)]
 struct SignedPerson {
     name: String,

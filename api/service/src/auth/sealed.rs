@@ -18,7 +18,7 @@ use crate::error::{Error, Kind};
 use crate::replica::Level;
 use crate::service::Service;
 
-/// From this cluster version on, all nodes derive the key of credentials from the root token.
+/// From this cluster version on, all nodes derive the key from the root token.
 const KEYS_FROM_ROOT_TOKEN: u32 = 7;
 
 pub(super) trait Sealed: Serialize + DeserializeOwned {
@@ -36,14 +36,9 @@ pub(super) struct Opened<T> {
 pub(super) struct Sealer(Vec<LessSafeKey>);
 
 impl Sealer {
-    /// For values that open nothing without a further secret. Anybody who reads a backup can make such a value.
+    /// The sign-in key is in every backup, so the key also depends on the root token, which is in none. A value no longer
+    /// opens once the root token that sealed it is removed.
     pub(super) async fn of(service: &Service, context: &Context<'_>) -> Result<Self, Error> {
-        Ok(Self::new(&[Self::sign_in_key(service, context).await?]))
-    }
-
-    /// For values that prove by themselves who somebody is. Their key also depends on the root token, which is in no
-    /// backup. Such a value ends when the root token that sealed it is no longer accepted.
-    pub(super) async fn for_credentials(service: &Service, context: &Context<'_>) -> Result<Self, Error> {
         let key = Self::sign_in_key(service, context).await?;
         let version = service.query_as_root(context, GetVersion::default(), Level::Present);
         Ok(match &service.accounts.root_token {

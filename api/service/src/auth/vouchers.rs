@@ -30,12 +30,12 @@ impl Sealed for OpenIdToken {
 impl OpenIdToken {
     /// Returns the token and its lifetime.
     pub async fn seal(&self, service: &Service, context: Context<'_>) -> Result<(String, Duration), Error> {
-        let sealer = Sealer::for_credentials(service, &context).await?;
+        let sealer = Sealer::of(service, &context).await?;
         Ok((sealer.seal(self, SystemTime::now()), Self::LIFETIME))
     }
 
     pub async fn open(service: &Service, context: Context<'_>, text: &str) -> Result<Self, Error> {
-        open(&Sealer::for_credentials(service, &context).await?, text)
+        open(&Sealer::of(service, &context).await?, text)
     }
 }
 
@@ -56,16 +56,14 @@ impl Sealed for LoginToken {
 impl LoginToken {
     /// Returns the token and its lifetime.
     pub async fn seal(&self, service: &Service, context: Context<'_>) -> Result<(String, Duration), Error> {
-        let sealed = Sealer::for_credentials(service, &context)
-            .await?
-            .seal(self, SystemTime::now());
+        let sealed = Sealer::of(service, &context).await?.seal(self, SystemTime::now());
         Ok((format!("{LOGIN_PREFIX}{sealed}"), Self::LIFETIME))
     }
 
     pub async fn open(service: &Service, context: Context<'_>, text: &str) -> Result<Self, Error> {
         service.sign_ins.check_address(context.request.address())?;
         let sealed = text.strip_prefix(LOGIN_PREFIX).unwrap_or_default();
-        open(&Sealer::for_credentials(service, &context).await?, sealed)
+        open(&Sealer::of(service, &context).await?, sealed)
     }
 }
 
