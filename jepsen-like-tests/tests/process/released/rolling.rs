@@ -108,6 +108,47 @@ mod long {
         .await;
     }
 
+    /// Cluster version 7 changes the key of all steps of a sign-in. An OpenID token is the simplest of them.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn both_builds_accept_each_others_openid_tokens_until_the_version_rises() {
+        let Some(folder) = provided() else { return };
+        let unpacked = Unpacked::binary(FORMAT_4, &folder);
+        let (link, old) = (unpacked.join("program"), unpacked.join("quorate"));
+        let program = Program { link, old };
+        program.set(Build::Old);
+        let options = Cluster::options().binary(&program.link).accounts(true);
+        let cluster = options.start().await.unwrap();
+        cluster.wait_version(FORMAT_4.cluster_version).await.unwrap();
+        quorate(&cluster, &["matrix", "enable", "old.test"], 0).await;
+        quorate(&cluster, &["user", "create", "ada"], 0).await;
+        let session = cluster.expect(1, Call::post("/v1/users/ada/sessions", &json!({})), 201);
+        let session = session.await.unwrap().json().unwrap()["token"].clone();
+
+        let upgrade = async |id| {
+            program.set(Build::New);
+            cluster.terminate(id, WAIT_LIMIT).await.unwrap();
+            cluster.restart(id).unwrap();
+            cluster.wait_ready(&cluster.ids()).await.unwrap();
+        };
+        let issue = async |id| {
+            let ask = Call::post("/_matrix/client/v3/user/@ada:old.test/openid/request_token", &json!({}));
+            let issued = cluster.expect(id, ask.token(session.as_str().unwrap()), 200).await;
+            let token = issued.unwrap().json().unwrap()["access_token"].clone();
+            let path = "/_matrix/federation/v1/openid/userinfo";
+            Call::get(format!("{path}?access_token={}", token.as_str().unwrap()))
+        };
+        upgrade(1).await;
+        let early = issue(1).await;
+        cluster.expect(2, early.clone(), 200).await.unwrap();
+        cluster.expect(1, issue(2).await, 200).await.unwrap();
+
+        upgrade(2).await;
+        upgrade(3).await;
+        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+        cluster.expect(2, early, 401).await.unwrap();
+        cluster.expect(1, issue(2).await, 200).await.unwrap();
+    }
+
     /// Holds the cluster version, and then upgrades, downgrades and upgrades all nodes.
     async fn held_upgrade(nodes: &mut Mixed<'_>) {
         let cluster = nodes.loaded.cluster.clone();
