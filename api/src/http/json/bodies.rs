@@ -94,9 +94,9 @@ pub(crate) struct MessagePatch {
 pub(crate) struct Button {
     pub(crate) id: String,
     pub(crate) label: String,
-    #[serde(default, deserialize_with = "non_null")]
+    #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) style: Option<wire::ButtonStyle>,
-    #[serde(default, deserialize_with = "non_null")]
+    #[serde(default, deserialize_with = "non_null", skip_serializing_if = "Option::is_none")]
     pub(crate) options: Option<List<OnlyObject<ButtonOption>, OPTIONS_MAX>>,
 }
 

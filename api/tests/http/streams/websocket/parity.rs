@@ -176,6 +176,20 @@ async fn a_key_applies_to_both_transports_and_remembers_refusals() {
     problem(&socket.request(other).await, "3", "idempotency_mismatch");
 }
 
+#[tokio::test]
+async fn a_send_with_a_plain_button_can_be_repeated_over_http() {
+    let (served, node) = furnished().await;
+    let mut socket = Socket::open(&served, &[("x-quorate-user", "bob")]).await;
+    let buttons = json!([{"id": "yes", "label": "Yes"}]);
+    let frame =
+        json!({"id": "1", "type": "send", "room": "hall", "text": "a", "buttons": buttons, "idempotency_key": "k"});
+    let first = socket.request(frame).await;
+    let key = [("x-quorate-user", "bob"), ("idempotency-key", "k")];
+    let body = r#"{"text":"a","buttons":[{"id":"yes","label":"Yes"}]}"#;
+    let again = node.send("POST", "/v1/rooms/hall/messages", &key, body).await;
+    assert_eq!(again.expect(201).json()["seq"], first["seq"]);
+}
+
 /// Returns the problem without the fields that differ between HTTP and WebSocket.
 fn comparable(problem: &Value) -> Value {
     let mut comparable = problem.clone();
