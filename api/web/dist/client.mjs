@@ -5579,6 +5579,8 @@ var Rooms = class {
   #loadedAt = /* @__PURE__ */ new WeakMap();
   #list;
   #unread;
+  /** Whom the user has blocked. It is loaded at the first mention of a whole room. */
+  #blocked;
   #hasEnded = false;
   constructor(context) {
     this.#context = context;
@@ -5642,6 +5644,7 @@ var Rooms = class {
    * Existing `Room` objects reload their data.
    */
   reload(summaries) {
+    this.#blocked = void 0;
     this.#resetFilters();
     const before = new Map(this.#rooms);
     const listed = new Set(summaries.map(({ room }) => room));
@@ -5681,6 +5684,9 @@ var Rooms = class {
   }
   /** Applies a feed event to its room. */
   apply(event) {
+    if (event.event === "blocked") {
+      this.#blocked = void 0;
+    }
     if (!("room" in event.data)) {
       return;
     }
@@ -5704,8 +5710,12 @@ var Rooms = class {
     } else if (event.event === "member" && event.data.summary) {
       this.#add(event.data.summary);
     } else if (room) {
+      const { mentions } = room.summary;
       room.apply(event);
       if (event.event === "message") {
+        if (event.data.mentions === "room" && room.summary.mentions > mentions) {
+          this.#recountIfBlocked(name, event.data.sender).catch(() => this.#blocked = void 0);
+        }
         this.#rooms.delete(name);
         this.#rooms.set(name, room);
         this.#changed();
@@ -5851,6 +5861,14 @@ var Rooms = class {
     const promise = this.#fetchRoom(name, events);
     this.#requests.set(name, { promise, events });
     return promise;
+  }
+  /** The nodes do not count a mention of the whole room by a blocked person, and the event does not show that. */
+  async #recountIfBlocked(name, sender) {
+    this.#blocked ??= this.#context.quorate.get("/v1/me/blocked");
+    const { blocked } = await this.#blocked;
+    if (blocked.some(({ user }) => user === sender) && this.#rooms.has(name)) {
+      await this.#request(name);
+    }
   }
   async #fetchRoom(name, events) {
     const isCurrent = () => this.#requests.get(name)?.events === events;

@@ -61,6 +61,8 @@ export class Rooms {
   readonly #loadedAt = new WeakMap<Room, number>();
   #list: readonly Room[] | undefined;
   #unread: Unread | undefined;
+  /** Whom the user has blocked. It is loaded at the first mention of a whole room. */
+  #blocked: Promise<{ blocked: readonly { user: string }[] }> | undefined;
   #hasEnded = false;
 
   constructor(context: RoomsContext) {
@@ -131,6 +133,7 @@ export class Rooms {
    * Existing `Room` objects reload their data.
    */
   reload(summaries: readonly Summary[]): void {
+    this.#blocked = undefined;
     this.#resetFilters();
     const before = new Map(this.#rooms);
     const listed = new Set(summaries.map(({ room }) => room));
@@ -174,6 +177,9 @@ export class Rooms {
 
   /** Applies a feed event to its room. */
   apply(event: FeedEvent): void {
+    if (event.event === "blocked") {
+      this.#blocked = undefined;
+    }
     if (!("room" in event.data)) {
       return;
     }
@@ -197,8 +203,12 @@ export class Rooms {
     } else if (event.event === "member" && event.data.summary) {
       this.#add(event.data.summary);
     } else if (room) {
+      const { mentions } = room.summary;
       room.apply(event);
       if (event.event === "message") {
+        if (event.data.mentions === "room" && room.summary.mentions > mentions) {
+          this.#recountIfBlocked(name, event.data.sender).catch(() => (this.#blocked = undefined));
+        }
         this.#rooms.delete(name);
         this.#rooms.set(name, room);
         this.#changed();
@@ -357,6 +367,15 @@ export class Rooms {
     const promise = this.#fetchRoom(name, events);
     this.#requests.set(name, { promise, events });
     return promise;
+  }
+
+  /** The nodes do not count a mention of the whole room by a blocked person, and the event does not show that. */
+  async #recountIfBlocked(name: string, sender: string): Promise<void> {
+    this.#blocked ??= this.#context.quorate.get("/v1/me/blocked");
+    const { blocked } = await this.#blocked;
+    if (blocked.some(({ user }) => user === sender) && this.#rooms.has(name)) {
+      await this.#request(name);
+    }
   }
 
   async #fetchRoom(name: string, events: readonly FeedEvent[]): Promise<Room> {

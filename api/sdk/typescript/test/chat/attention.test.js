@@ -122,3 +122,16 @@ test("two devices keep each other's sections, and ignore entries of another form
   await two.sections.remove(home);
   await shows(one, "Office0");
 });
+
+test("a blocked person's mention of the whole room is not counted", async (t) => {
+  const [, me, ada] = await start(t);
+  const own = await ada.create({ room: "den", kind: "group", members: [me.me.user] });
+  const room = await until(me, () => me.room("den"));
+  await own.send({ text: "Before", mentions: "room" });
+  await until(me, () => room.summary.mentions === 1);
+  await room.send("Read");
+  await me.quorate.put("/v1/me/blocked/{user}", { path: { user: ada.me.user } });
+  const { seq } = await own.send({ text: "After", mentions: "room" });
+  await until(me, () => room.summary.last_seq === seq && room.summary.mentions === 0);
+  assert.equal(room.unread, 1);
+});
