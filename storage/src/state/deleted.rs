@@ -1,8 +1,8 @@
 //! Tracks the deleted key ranges that may still use disk space.
 //!
 //! RocksDB deletes a range by writing a tombstone. The rows are only dropped when a compaction processes both them and
-//! the tombstone. RocksDB schedules that itself after large deletions, and otherwise when the tables are a day old (see
-//! `db_options`). This list lets [`super::StateStore::reclaim`] compact exactly the deleted ranges right away.
+//! the tombstone. RocksDB schedules that itself after large deletions, or when later writes reach those tables.
+//! This list lets [`super::StateStore::reclaim`] compact exactly the deleted ranges right away.
 
 /// The maximum number of tracked ranges, about 100 bytes each. RocksDB frees the space of further ranges on its own
 /// schedule.
