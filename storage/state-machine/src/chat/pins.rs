@@ -3,7 +3,7 @@
 use crate::access::roles::RoomAccess;
 use crate::chat::posting;
 use crate::engine::prelude::*;
-use crate::engine::version::PINS_REACTIONS;
+use crate::engine::version::{MEMBERS_MAY, PINS_REACTIONS};
 use crate::entity::Message;
 use crate::names;
 use crate::policy::quota;
@@ -61,6 +61,10 @@ impl Rules for PinMessage {
         let message = read.require_message(&context.caller, &found, &self.room, self.seq)?;
         RoomAccess::of(&read, &context.caller, &self.room, &found)?.check_pin()?;
         posting::check_not_archived(&found)?;
+        // The power levels may let a member pin although the room is read-only. A Matrix event has passed this check.
+        if found.is_matrix.0 && context.version >= MEMBERS_MAY && !context.writes_own_events() {
+            posting::check_event(&read, &context.caller, &found)?;
+        }
         context.check_conditions(Some(message.rev))?;
         let (room, seq) = (found.room, self.seq);
         if message.text.is_none() {

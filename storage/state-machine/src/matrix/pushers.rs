@@ -132,6 +132,19 @@ fn add<V: View>(context: &mut Context<'_, V>, pusher: Pusher) -> Result<(), Stop
     Ok(())
 }
 
+/// Returns whether the device of this session has a pusher.
+pub(crate) fn exists_for_session<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    token: TokenHash,
+) -> Result<bool, Fatal> {
+    let Some(own) = read.row(at::DeviceToken { token })? else {
+        return Ok(false);
+    };
+    let pushers = read.row(at::Pushers { user })?.unwrap_or_default();
+    Ok(pushers.0.iter().any(|pusher| pusher.device == own.device))
+}
+
 /// Resumes the pushers of the caller's device. A device that syncs has not changed hands.
 pub(super) fn resume<V: View>(context: &mut Context<'_, V>, device: &str) -> Result<(), Fatal> {
     set_paused(context, context.caller.id, false, |pusher| pusher.device == device)

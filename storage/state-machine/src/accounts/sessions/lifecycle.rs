@@ -20,6 +20,7 @@ use crate::lists::changes::PendingChange;
 use crate::lists::events::Topic;
 use crate::lists::keys::Expiring;
 use crate::lists::refusals::apps::AppRefusal;
+use crate::matrix::pushers;
 
 /// The expiry time of a key that does not expire. It has no timer.
 pub(crate) const NEVER: u64 = u64::MAX;
@@ -339,6 +340,19 @@ pub(crate) enum KeepSession {
     None,
 }
 
+/// From this version on, a Matrix pusher also keeps an expired session for its issuer's `push_ttl`.
+const KEPT_FOR_PUSHERS: u32 = 7;
+
+/// Returns whether the session has a device that is still notified after the session has expired.
+pub(super) fn is_notified<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    token: TokenHash,
+    session: &SessionRow,
+) -> Result<bool, Fatal> {
+    Ok(devices::has_device_of_session(read, session.user, session.began)?
+        || (read.version()? >= KEPT_FOR_PUSHERS && pushers::exists_for_session(read, session.user, token)?))
+}
+
 /// Handles a session whose timer is due. A session whose devices must still be notified is kept for that time, so that
 /// all that ends a session still removes them.
 pub(crate) fn time_out<V: View>(context: &mut Context<'_, V>, user: UserId, began: Revision) -> Result<(), Stop> {
@@ -348,7 +362,7 @@ pub(crate) fn time_out<V: View>(context: &mut Context<'_, V>, user: UserId, bega
     if session.expires_ms > context.now_ms() {
         return refresh::time_out(context, token, session);
     }
-    if session.ends_ms() <= context.now_ms() || !devices::has_device_of_session(&read, user, began)? {
+    if session.ends_ms() <= context.now_ms() || !is_notified(&read, token, &session)? {
         return end(context, user, began, token);
     }
     let what = Expiring::Session(user, began);
