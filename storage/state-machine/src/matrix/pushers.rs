@@ -40,6 +40,12 @@ impl fmt::Debug for Pusher {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct PushersRow(pub(super) Vec<Pusher>);
 
+impl PushersRow {
+    pub(crate) fn has_device(&self, device: &str) -> bool {
+        self.0.iter().any(|pusher| pusher.device == device)
+    }
+}
+
 /// The users who have a pusher with one app id and push key. It is never empty.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct PusherUsersRow(Vec<UserId>);
@@ -130,19 +136,6 @@ fn add<V: View>(context: &mut Context<'_, V>, pusher: Pusher) -> Result<(), Stop
     context.put(at::PusherUsers { hash }, &users);
     key_changes::wake(context, user);
     Ok(())
-}
-
-/// Returns whether the device of this session has a pusher.
-pub(crate) fn exists_for_session<V: View + ?Sized>(
-    read: &Reader<'_, V>,
-    user: UserId,
-    token: TokenHash,
-) -> Result<bool, Fatal> {
-    let Some(own) = read.row(at::DeviceToken { token })? else {
-        return Ok(false);
-    };
-    let pushers = read.row(at::Pushers { user })?.unwrap_or_default();
-    Ok(pushers.0.iter().any(|pusher| pusher.device == own.device))
 }
 
 /// Resumes the pushers of the caller's device. A device that syncs has not changed hands.

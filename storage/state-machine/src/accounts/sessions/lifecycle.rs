@@ -20,7 +20,6 @@ use crate::lists::changes::PendingChange;
 use crate::lists::events::Topic;
 use crate::lists::keys::Expiring;
 use crate::lists::refusals::apps::AppRefusal;
-use crate::matrix::pushers;
 
 /// The expiry time of a key that does not expire. It has no timer.
 pub(crate) const NEVER: u64 = u64::MAX;
@@ -349,8 +348,15 @@ pub(super) fn is_notified<V: View + ?Sized>(
     token: TokenHash,
     session: &SessionRow,
 ) -> Result<bool, Fatal> {
-    Ok(devices::has_device_of_session(read, session.user, session.began)?
-        || (read.version()? >= KEPT_FOR_PUSHERS && pushers::exists_for_session(read, session.user, token)?))
+    let user = session.user;
+    if read.version()? >= KEPT_FOR_PUSHERS
+        && let Some(own) = read.row(at::DeviceToken { token })?
+        && let Some(pushers) = read.row(at::Pushers { user })?
+        && pushers.has_device(&own.device)
+    {
+        return Ok(true);
+    }
+    devices::has_device_of_session(read, user, session.began)
 }
 
 /// Handles a session whose timer is due. A session whose devices must still be notified is kept for that time, so that
