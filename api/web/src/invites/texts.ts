@@ -107,7 +107,8 @@ const zh: typeof en = {
   startIn: (rooms) => `默认聊天室：${rooms || "无"}`,
   inviters: "或仅限管理员和以下用户",
   defaultRooms: "默认聊天室",
-  defaultRoomsExplained: "可从你所在的聊天室中选择。受邀者会加入全部默认聊天室，自行注册者只加入其中公开的；访客、机器人和导入的用户除外。",
+  defaultRoomsExplained:
+    "可从你所在的聊天室中选择。受邀者会加入全部默认聊天室，自行注册者只加入其中公开的；访客、机器人和导入的用户除外。",
   unknownName: "其中有用户或聊天室不存在，或不能选择。",
 
   invited: "你收到了邀请",
