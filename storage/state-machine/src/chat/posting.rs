@@ -99,7 +99,7 @@ pub(crate) fn check_sender<V: View + ?Sized>(
     check_read_only(read, who, room)
 }
 
-/// Refuses everybody if the room is archived. It also holds for reactions and pins, which a read-only room allows.
+/// Refuses everybody if the room is archived. It also holds for reactions, which a read-only room allows.
 pub(crate) fn check_not_archived(room: &RoomNameRow) -> Result<(), Stop> {
     match room.is_archived.0 {
         true => Err(ChatRefusal::Archived.into()),

@@ -339,26 +339,6 @@ pub(crate) enum KeepSession {
     None,
 }
 
-/// From this version on, a Matrix pusher also keeps an expired session for its issuer's `push_ttl`.
-const KEPT_FOR_PUSHERS: u32 = 7;
-
-/// Returns whether the session has a device that is still notified after the session has expired.
-pub(super) fn is_notified<V: View + ?Sized>(
-    read: &Reader<'_, V>,
-    token: TokenHash,
-    session: &SessionRow,
-) -> Result<bool, Fatal> {
-    let user = session.user;
-    if read.version()? >= KEPT_FOR_PUSHERS
-        && let Some(own) = read.row(at::DeviceToken { token })?
-        && let Some(pushers) = read.row(at::Pushers { user })?
-        && pushers.has_device(&own.device)
-    {
-        return Ok(true);
-    }
-    devices::has_device_of_session(read, user, session.began)
-}
-
 /// Handles a session whose timer is due. A session whose devices must still be notified is kept for that time, so that
 /// all that ends a session still removes them.
 pub(crate) fn time_out<V: View>(context: &mut Context<'_, V>, user: UserId, began: Revision) -> Result<(), Stop> {
@@ -368,7 +348,7 @@ pub(crate) fn time_out<V: View>(context: &mut Context<'_, V>, user: UserId, bega
     if session.expires_ms > context.now_ms() {
         return refresh::time_out(context, token, session);
     }
-    if session.ends_ms() <= context.now_ms() || !is_notified(&read, token, &session)? {
+    if session.ends_ms() <= context.now_ms() || !devices::has_device_of_session(&read, user, began)? {
         return end(context, user, began, token);
     }
     let what = Expiring::Session(user, began);
