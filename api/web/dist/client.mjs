@@ -5714,7 +5714,7 @@ var Rooms = class {
       room.apply(event);
       if (event.event === "message") {
         if (event.data.mentions === "room" && room.summary.mentions > mentions) {
-          this.#recountIfBlocked(name, event.data.sender).catch(() => this.#blocked = void 0);
+          this.#recountIfBlocked(room, event.data.sender).catch(() => this.#blocked = void 0);
         }
         this.#rooms.delete(name);
         this.#rooms.set(name, room);
@@ -5863,11 +5863,14 @@ var Rooms = class {
     return promise;
   }
   /** The nodes do not count a mention of the whole room by a blocked person, and the event does not show that. */
-  async #recountIfBlocked(name, sender) {
+  async #recountIfBlocked(room, sender) {
     this.#blocked ??= this.#context.quorate.get("/v1/me/blocked");
     const { blocked } = await this.#blocked;
-    if (blocked.some(({ user }) => user === sender) && this.#rooms.has(name)) {
-      await this.#request(name);
+    if (blocked.some(({ user }) => user === sender)) {
+      const { summary } = await this.#fetchSummary(room.name);
+      if (summary.id === room.summary.id) {
+        room.refresh(summary);
+      }
     }
   }
   async #fetchRoom(name, events) {

@@ -207,7 +207,7 @@ export class Rooms {
       room.apply(event);
       if (event.event === "message") {
         if (event.data.mentions === "room" && room.summary.mentions > mentions) {
-          this.#recountIfBlocked(name, event.data.sender).catch(() => (this.#blocked = undefined));
+          this.#recountIfBlocked(room, event.data.sender).catch(() => (this.#blocked = undefined));
         }
         this.#rooms.delete(name);
         this.#rooms.set(name, room);
@@ -370,11 +370,14 @@ export class Rooms {
   }
 
   /** The nodes do not count a mention of the whole room by a blocked person, and the event does not show that. */
-  async #recountIfBlocked(name: string, sender: string): Promise<void> {
+  async #recountIfBlocked(room: Room, sender: string): Promise<void> {
     this.#blocked ??= this.#context.quorate.get("/v1/me/blocked");
     const { blocked } = await this.#blocked;
-    if (blocked.some(({ user }) => user === sender) && this.#rooms.has(name)) {
-      await this.#request(name);
+    if (blocked.some(({ user }) => user === sender)) {
+      const { summary } = await this.#fetchSummary(room.name);
+      if (summary.id === room.summary.id) {
+        room.refresh(summary);
+      }
     }
   }
 

@@ -1,2 +1,0 @@
-/* Built from api/web/src. The licences of the libraries in it are in licences.txt. */
-import{a as o,b as r}from"./chunk-O4VPYHJE.js";import"./chunk-LMDFFCOT.js";import"./chunk-RBEB6WYT.js";export{o as Profile,r as StatusButton};
