@@ -21,9 +21,9 @@ mod standing;
 
 use std::ops::Range;
 
-pub(crate) use self::grant::Grant;
 #[doc(hidden)]
 pub use self::grant::Source;
+pub(crate) use self::grant::{FixedGrant, Grant};
 #[doc(hidden)]
 pub use self::standing::Kind;
 pub(crate) use self::standing::{Delegation, Loss, Standing, check_session};

@@ -2,7 +2,7 @@
 //! the user, who can set a password with it once.
 
 use crate::accounts::grants::dismissal::{self, Given};
-use crate::accounts::grants::{self, Grantor};
+use crate::accounts::grants::{self, FixedGrant, Grant, Grantor};
 use crate::accounts::in_person::{self, Doubt, Way};
 use crate::accounts::mail::{addresses, links};
 use crate::accounts::sessions::{self, KeepSession};
@@ -22,17 +22,14 @@ pub struct PasswordTokenRow {
     expires_ms: u64,
     pub(crate) grantor: Grantor,
     doubt: Since<7, Doubt>,
-    /// The revision that stored the token.
-    made: Since<7, Revision>,
+    grant: Since<7, FixedGrant>,
 }
 
 impl PasswordTokenRow {
-    /// The admin who has given the token out has seen it, so it ends with that admin's role or access.
-    fn stands<V: View + ?Sized>(&self, read: &Reader<'_, V>) -> Result<bool, Fatal> {
-        let Some(admin) = self.grantor.0 else {
-            return Ok(true);
-        };
-        Ok(grants::is_valid(read, self.grantor)? && grants::account::is_admin_since(read, admin, self.made.0)?)
+    /// The admin who has given the token out has seen it, so it ends with that admin's role, access or key.
+    fn stands<V: View + ?Sized>(&self, read: &Reader<'_, V>, user: UserId, now_ms: u64) -> Result<bool, Fatal> {
+        Ok(grants::is_valid(read, self.grantor)?
+            && Grant::from(self.grant.0).lets_reset(read, user, self.grantor, now_ms)?)
     }
 }
 
@@ -72,7 +69,7 @@ impl Rules for AllowPassword {
             expires_ms: context.now_ms().saturating_add(self.ttl_ms),
             grantor: grants::grantor(context, user),
             doubt: Since(in_person::of_change(context, user)?),
-            made: context.since(context.rev),
+            grant: Since(Grant::of_caller(context, user)?.0.into()),
         };
         context.put(at::PasswordToken { user }, &row);
         context.touch(Touched::User { user });
@@ -197,7 +194,7 @@ fn token_owner<V: View + ?Sized>(
         return Ok(None);
     };
     Ok(match read.row(at::PasswordToken { user })? {
-        Some(row) if row.token == token && row.expires_ms > now_ms && row.stands(read)? => Some(user),
+        Some(row) if row.token == token && row.expires_ms > now_ms && row.stands(read, user, now_ms)? => Some(user),
         _ => links::is_reset(read, user, token, now_ms)?.then_some(user),
     })
 }

@@ -127,3 +127,24 @@ impl Grant {
         }
     }
 }
+
+/// A [`Grant`] in a released row that must stay `Copy`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+pub(crate) struct FixedGrant {
+    made: Revision,
+    sources: [Option<Source>; SOURCES_MAX],
+}
+
+impl From<Grant> for FixedGrant {
+    fn from(Grant { made, sources }: Grant) -> Self {
+        let sources = std::array::from_fn(|index| sources.get(index).copied());
+        Self { made, sources }
+    }
+}
+
+impl From<FixedGrant> for Grant {
+    fn from(FixedGrant { made, sources }: FixedGrant) -> Self {
+        let sources = sources.into_iter().flatten().collect();
+        Self { made, sources }
+    }
+}

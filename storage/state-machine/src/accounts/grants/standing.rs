@@ -227,20 +227,8 @@ impl Delegation {
         if grant.made < oldest_standing {
             return Ok(Standing::Ended);
         }
-        for &source in &grant.sources {
-            let stands = match source {
-                Source::Earlier | Source::Account | Source::Root | Source::Login => true,
-                Source::Admin(admin) => {
-                    !is_strict || Check::GrantAdmin.is_off() || account::is_admin_since(read, admin, grant.made)?
-                }
-                Source::Key(user, key) => Check::GrantKey.is_off() || keys::stands(read, user, key, is_strict, now_ms)?,
-                Source::App(began) | Source::Session(began) => {
-                    unblocked_session(read, self.user, began)?.is_some_and(|row| row.expires_ms > now_ms)
-                }
-            };
-            if !stands {
-                return Ok(Standing::Ended);
-            }
+        if !grant.sources_stand(read, self.user, is_strict, now_ms)? {
+            return Ok(Standing::Ended);
         }
         if let Some((since, rest)) = state.closed.filter(|(_, rest)| !is_planted(*rest))
             && (lifetime != Lifetime::Session || is_strict)
@@ -272,6 +260,51 @@ impl Delegation {
             true => Standing::Rests(Rest::NotVouched),
             false => Standing::Stands(()),
         })
+    }
+}
+
+impl Grant {
+    /// Returns whether none of the sources has ended. The sessions among them are those of `user`.
+    fn sources_stand<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        user: UserId,
+        is_strict: bool,
+        now_ms: u64,
+    ) -> Result<bool, Fatal> {
+        for &source in &self.sources {
+            let stands = match source {
+                Source::Earlier | Source::Account | Source::Root | Source::Login => true,
+                Source::Admin(admin) => {
+                    !is_strict || Check::GrantAdmin.is_off() || account::is_admin_since(read, admin, self.made)?
+                }
+                Source::Key(user, key) => Check::GrantKey.is_off() || keys::stands(read, user, key, is_strict, now_ms)?,
+                Source::App(began) | Source::Session(began) => {
+                    unblocked_session(read, user, began)?.is_some_and(|row| row.expires_ms > now_ms)
+                }
+            };
+            if !stands {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Decides for a password reset token, which does not act for `user` and so needs no open account.
+    pub(crate) fn lets_reset<V: View + ?Sized>(
+        &self,
+        read: &Reader<'_, V>,
+        user: UserId,
+        Since(grantor): Grantor,
+        now_ms: u64,
+    ) -> Result<bool, Fatal> {
+        if let Some(admin) = grantor
+            && !account::is_admin_since(read, admin, self.made)?
+        {
+            return Ok(false);
+        }
+        let is_strict = policy::current(read)?.strict_grants.0;
+        self.sources_stand(read, grantor.unwrap_or(user), is_strict, now_ms)
     }
 }
 
