@@ -41,9 +41,9 @@ pub(crate) struct DelayedRow {
     since_ms: u64,
     /// The number of restarts through the log.
     restarts: u64,
-    /// The session or the application service that has scheduled the event.
+    /// The session, or the `as_token` of the application service, that has scheduled the event.
     session: Option<Revision>,
-    service: Option<String>,
+    service: Option<TokenHash>,
     epoch: Epoch,
 }
 
@@ -121,9 +121,9 @@ impl DelayedRow {
         read: &Reader<'_, V>,
         user: UserId,
     ) -> Result<Option<AuthenticatedCaller>, Fatal> {
-        if let Some(id) = &self.service {
+        if let Some(token) = self.service {
             let services = read.row(at::AppServices {})?.unwrap_or_default().0;
-            if !services.iter().any(|service| service.id == *id) {
+            if !services.iter().any(|service| service.registration.as_token == token) {
                 return Ok(None);
             }
         }
@@ -214,13 +214,14 @@ impl Rules for DelayEvent {
             return Ok(Applied { answer, replayed });
         }
         NativeRoom::joined(&read, &context.caller, self.event.room)?;
+        let service = self.service.map(|id| token_of(&read, &id)).transpose()?;
         let row = DelayedRow {
             event: *self.event,
             delay_ms: self.delay_ms,
             since_ms: context.wall_ms,
             restarts: 0,
             session: context.caller.session.map(|(_, began)| began),
-            service: self.service,
+            service,
             epoch: context.system.epoch,
         };
         make_space(context, user, &row)?;
@@ -230,6 +231,12 @@ impl Rules for DelayEvent {
         context.persist_clock();
         Ok(Applied::new(Changed))
     }
+}
+
+fn token_of<V: View + ?Sized>(read: &Reader<'_, V>, id: &str) -> Result<TokenHash, Stop> {
+    let services = read.row(at::AppServices {})?.unwrap_or_default().0;
+    let service = services.iter().find(|service| service.id == id);
+    Ok(service.ok_or(MatrixRefusal::NoService)?.registration.as_token)
 }
 
 /// Refuses a further event if the user has too many. The events of ended sessions go first, because the
