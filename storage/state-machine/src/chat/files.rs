@@ -74,6 +74,8 @@ pub(crate) struct FileRow {
     /// The hashes of the items of its sender's account data that name the file. They give nobody access to it.
     items: Since<6, Vec<u64>>,
     pub(crate) uses: Since<7, pictures::Uses>,
+    /// When the last scheduled message with the file is due, on the replicated clock.
+    scheduled_ms: Since<7, u64>,
 }
 
 /// The total size and number of a user's files.
@@ -131,6 +133,7 @@ impl Rules for AddFile {
             retained_avatars: Since(0),
             items: Since::default(),
             uses: Since::default(),
+            scheduled_ms: Since(0),
         };
         references::put(context, row);
         context.touch(Touched::Files);

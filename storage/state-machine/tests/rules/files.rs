@@ -5,6 +5,7 @@ use std::ops::Range;
 use quorate_state_machine::chat::contents::{self, Content, Digest};
 use quorate_state_machine::chat::files::deleted::{self, FreeFileSpace, QUEUED_MS};
 use quorate_state_machine::chat::files::{File, LinkKey, UNREFERENCED_TTL_MS};
+use quorate_state_machine::chat::messages::scheduled::{Draft, PutScheduled};
 use quorate_state_machine::engine::apply::{Response, Swept};
 use quorate_state_machine::engine::codec::Since;
 use quorate_state_machine::{
@@ -170,6 +171,38 @@ fn an_erasure_passes_the_files_that_stay_for_the_backups_in_steps() {
     let second = request(&mut overtaken);
     while line(&mut overtaken, &second) == (Swept { more: true }).into() {}
     assert_eq!(queued(&overtaken), 0);
+}
+
+#[test]
+fn a_scheduled_message_keeps_a_file_whose_other_message_is_redacted() {
+    let mut world = furnished(1, 1);
+    let line = crate::scripts::envelope;
+    run(&mut world, 0, &line("@ann upload 7 cat")).unwrap();
+    let caller = Caller::User("ann".to_owned());
+    let by_ann = |envelope| Envelope {
+        caller: caller.clone(),
+        ..envelope
+    };
+    run(&mut world, 0, &by_ann(send(0, 7..8))).unwrap();
+    let message = NewMessage {
+        files: Since(vec![id(7)]),
+        ..NewMessage::default()
+    };
+    let scheduled = PutScheduled {
+        name: "later".to_owned(),
+        room: "0".to_owned(),
+        send_at_ms: Some(3 * UNREFERENCED_TTL_MS),
+        draft: Box::new(Draft::of(message)),
+    };
+    run(&mut world, 0, &by_ann(root(scheduled.into()))).unwrap();
+    run(&mut world, 0, &line("@ann redact 0 2")).unwrap();
+    let free = FreeFileSpace {
+        is_disk_low: true,
+        backup_age_ms: 0,
+    };
+    run(&mut world, 0, &root(free.into())).unwrap();
+    run(&mut world, 3 * UNREFERENCED_TTL_MS, &line("sweep-files")).unwrap();
+    run(&mut world, 3 * UNREFERENCED_TTL_MS, &by_ann(send(0, 7..8))).unwrap();
 }
 
 #[test]

@@ -126,28 +126,32 @@ pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
         dequeue(context, at::Unnamed { goes_ms, file });
     }
     if row.is_unreferenced() {
-        let goes_ms = context.now_ms().saturating_add(UNREFERENCED_TTL_MS);
+        let unused_ms = context.now_ms().max(row.scheduled_ms.0);
+        let goes_ms = unused_ms.saturating_add(UNREFERENCED_TTL_MS);
         context.put(at::Unnamed { goes_ms, file }, &UnreferencedRow {});
         row.remove_at_ms = Some(goes_ms);
     }
     context.put(at::File { file }, &row);
 }
 
-/// Makes the time for which a file without references is kept begin in `wait_ms`.
+/// Makes the time for which a file without references is kept begin in `wait_ms` at the earliest. From cluster version
+/// 7 on, that also holds if the file loses its references later.
 pub(crate) fn delay_removal<V: View>(context: &mut Context<'_, V>, file: FileId, wait_ms: u64) -> Result<(), Fatal> {
-    if let Some(mut row) = context.read().row(at::File { file })?
-        && let Some(goes_ms) = row.remove_at_ms
-    {
+    let Some(mut row) = context.read().row(at::File { file })? else {
+        return Ok(());
+    };
+    let due_ms = context.now_ms().saturating_add(wait_ms);
+    let scheduled_ms = context.since(due_ms);
+    if let Some(goes_ms) = row.remove_at_ms {
         // Keep a `Released` row, so that an erasure of the disks still finds the file of a redacted message.
         context.delete(at::Unnamed { goes_ms, file });
-        let goes_ms = context
-            .now_ms()
-            .saturating_add(wait_ms)
-            .saturating_add(UNREFERENCED_TTL_MS);
+        let goes_ms = due_ms.saturating_add(UNREFERENCED_TTL_MS);
         context.put(at::Unnamed { goes_ms, file }, &UnreferencedRow {});
         row.remove_at_ms = Some(goes_ms);
-        context.put(at::File { file }, &row);
+    } else if scheduled_ms == row.scheduled_ms {
+        return Ok(());
     }
+    context.put(at::File { file }, &FileRow { scheduled_ms, ..row });
     Ok(())
 }
 

@@ -58,7 +58,11 @@ pub(super) fn remove_released<V: View>(context: &mut Context<'_, V>) -> Result<b
     let released: Vec<at::Released> = first(&context.read(), &KeyGroup::all::<at::Released>(), SWEPT_MAX)?;
     for &at::Released { file } in &released {
         let row = context.read().require(at::File { file })?;
-        removal::delete_rows(context, &row)?;
+        match row.scheduled_ms.0 > context.now_ms() {
+            // A scheduled message needs the file, so it stays for its whole time.
+            true => context.delete(at::Released { file }),
+            false => removal::delete_rows(context, &row)?,
+        }
         context.touch(Touched::Files);
     }
     Ok(released.len() == SWEPT_MAX)
