@@ -10,7 +10,7 @@ use crate::accounts::in_person::{self, Way};
 use crate::accounts::refusal::AccountRefusal;
 use crate::accounts::{confirmation, one_time, sessions, users};
 use crate::engine::prelude::*;
-use crate::engine::version::SIGN_IN_METHODS;
+use crate::engine::version::{LASTING_LOCKOUT, SIGN_IN_METHODS};
 use crate::entity::{User, UserRole};
 use crate::{fields, names, policy};
 
@@ -336,7 +336,8 @@ pub(super) fn after_new_password<V: View>(
         (factors.guesses, factors.next_guess_ms) = (0, 0);
     }
     for passkey in &mut factors.passkeys {
-        passkey.needs_password = is_removed && is_reset;
+        let stays_locked = passkey.needs_password && context.version >= LASTING_LOCKOUT;
+        passkey.needs_password = is_removed && (is_reset || stays_locked);
     }
     save(context, user, &factors);
     Ok(())

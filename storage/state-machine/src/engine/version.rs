@@ -273,6 +273,9 @@ pub(crate) const GUARDED_COMMANDS: u32 = 7;
 /// The version from which an admin cannot attach a file from history that is hidden from them as a member.
 pub(crate) const HIDDEN_FILES: u32 = 7;
 
+/// The version from which users cannot make their passkeys work again by removing a password that an admin has removed.
+pub(crate) const LASTING_LOCKOUT: u32 = 7;
+
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
 
 /// What an operator does about a cluster version that is too low.
