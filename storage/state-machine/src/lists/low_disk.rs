@@ -8,6 +8,7 @@ use crate::chat::rooms::members_may::SetMembersMay;
 use crate::engine::command::Patch;
 use crate::engine::prelude::*;
 use crate::feeds::audit::AuditResult;
+use crate::matrix::devices::oauth::user_codes::{AdvanceUserCode, UserCodeStep};
 use crate::matrix::send::delayed::is_call_leave;
 use crate::{Command, Envelope, Fatal, Identity, UpdateUser, UserRole, View};
 
@@ -47,11 +48,14 @@ pub fn admission(view: &dyn View, envelope: &Envelope) -> Result<Admission, Fata
             command.sign_in.statement.is_admin == Some(true) || identifies_admin(read, command.sign_in.identities())?
         }
         Command::OpenSession(command) => by_admin()? && names_admin(read, &command.user)?,
-        Command::AllowPassword(_) | Command::BanUser(_) => by_admin()?,
+        // Anybody's device can make a node propose this step as root.
+        Command::AdvanceUserCode(AdvanceUserCode(_, UserCodeStep::Ask(..))) => false,
+        Command::AdvanceUserCode(_) | Command::AllowPassword(_) | Command::BanUser(_) => by_admin()?,
+        Command::ChangePassword(_) | Command::ChangePasswordKeepingDevices(_) => by_admin()?,
         // The policy may give an admin no rights until they have a second factor.
         Command::AddFactor(_) => caller()?.map_or(Ok(false), |caller| is_admin(read, caller.id))?,
-        // An admin cannot be suspended before they have lost their role.
-        Command::UpdateUser(update) if changes_only_role(update) => by_admin()?,
+        // An admin cannot be suspended before they have lost their role. A new password locks out a thief.
+        Command::UpdateUser(update) if changes_only_access(update) => by_admin()?,
         Command::UpdateRoom(update)
         | Command::UpdatePosting(UpdatePosting { update, .. })
         | Command::HideHistory(HideHistory {
@@ -82,13 +86,14 @@ pub fn admission(view: &dyn View, envelope: &Envelope) -> Result<Admission, Fata
     })
 }
 
-fn changes_only_role(update: &UpdateUser) -> bool {
-    let only_role = UpdateUser {
+fn changes_only_access(update: &UpdateUser) -> bool {
+    let only_access = UpdateUser {
         user: update.user.clone(),
+        password_hash: update.password_hash.clone(),
         role: update.role,
         ..UpdateUser::default()
     };
-    update.role.0.is_some() && *update == only_role
+    (update.role.0.is_some() || update.password_hash != Patch::Keep) && *update == only_access
 }
 
 fn is_admin(read: &Reader<'_, dyn View + '_>, user: UserId) -> Result<bool, Fatal> {

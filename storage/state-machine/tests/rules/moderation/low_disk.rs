@@ -17,8 +17,10 @@ fn admins_can_always_sign_in_and_free_space_and_others_within_a_limit() {
     // With the byte for its length, this text is encoded like a hash.
     let hash = "h".repeat(31);
     let redeem_code = format!("RedeemCode ID {hash} {hash} A {hash} {hash} {hash} 1000 60000");
+    let enter_code = format!("@USER AdvanceUserCode {hash} 0");
     for line in [
         redeem_code.as_str(),
+        enter_code.as_str(),
         "redeem-login-token 100 USER 20 asker=10",
         "sign-in USER 20 password_hash=a",
         "sign-in-with USER 20 totp 100 password_hash=a",
@@ -32,6 +34,7 @@ fn admins_can_always_sign_in_and_free_space_and_others_within_a_limit() {
         "set-password USER 20 new",
         "@USER add-totp 100",
         "@USER update-user ben role=admin",
+        "@USER update-user ben password_hash=new",
         "@USER update-room den keep=1",
         "@USER matrix-redact 1 $1-4-e2",
         "@USER matrix-member 1 @ben:x leave",
@@ -44,6 +47,8 @@ fn admins_can_always_sign_in_and_free_space_and_others_within_a_limit() {
     }
     check("issuer idp newcomer 20 admin=true", Admission::Always);
     check("matrix-service-session 90 ben 20", Admission::Limited);
+    let ask = format!("AdvanceUserCode {hash} 1 {hash} TV app.example None 1000");
+    check(&ask, Admission::Limited);
     check("@ben delete-room den", Admission::Always);
     for line in [
         "send den hello",
