@@ -93,6 +93,7 @@ pub(crate) async fn compare_writes<S: StateStore>(verifier: Arc<Verifier<S>>) {
             }
         }
         comparing.try_join_next();
+        integrity.retry_quarantine();
         // Below the cluster version for repairs, a leader with wrong data could not even be replaced.
         if !integrity.is_quarantined() && integrity.health().verdict == Verdict::Outvoted {
             consensus.hand_over().await;

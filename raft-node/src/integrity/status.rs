@@ -18,6 +18,7 @@ use crate::peers::integrity::{Health, Verdict};
 
 /// The result of a comparison still counts during the next one, if that begins within this time.
 const COMPARISON_PAUSE_MAX: Duration = Duration::from_secs(10);
+const OUTVOTED: &str = "its state differs from that of most nodes";
 
 pub(crate) struct Integrity {
     id: u64,
@@ -29,6 +30,8 @@ pub(crate) struct Integrity {
     pub(crate) quarantine: watch::Sender<Option<Quarantine>>,
     /// A copy for the path of each request.
     is_quarantined: AtomicBool,
+    /// Whether the node is outvoted, and has failed to go into quarantine. It then serves nothing either.
+    awaits_quarantine: AtomicBool,
     /// Write-locked while the node examines an operator's request to go into quarantine.
     pub(crate) entering: RwLock<()>,
     /// The newest comparison of whole states.
@@ -93,6 +96,7 @@ impl Integrity {
             dir,
             lacks_state: quarantine.is_some(),
             is_quarantined: quarantine.is_some().into(),
+            awaits_quarantine: false.into(),
             quarantine: watch::Sender::new(quarantine),
             entering: RwLock::default(),
             comparison: watch::Sender::default(),
@@ -176,16 +180,27 @@ impl Integrity {
                 );
             }
             Verdict::Outvoted => {
-                let reason = format!("its state differs from that of most nodes after log entry {index}");
-                if let (Err(why), true) = (self.enter_quarantine(QuarantineCause::Differs, &reason), is_new) {
-                    tracing::error!(why, "this node must be replaced, because {reason}");
+                let reason = format!("{OUTVOTED} after log entry {index}");
+                if let Err(why) = self.enter_quarantine(QuarantineCause::Differs, &reason) {
+                    self.awaits_quarantine.store(self.dir.is_some(), Ordering::Relaxed);
+                    if is_new {
+                        tracing::error!(why, "this node must be replaced, because {reason}");
+                    }
                 }
             }
             Verdict::Disputed | Verdict::NotChecked => {}
         }
     }
 
+    /// Tries again to go into quarantine, if that has failed. The disk may have been full.
+    pub(crate) fn retry_quarantine(&self) {
+        if self.awaits_quarantine.load(Ordering::Relaxed) && !self.is_quarantined() {
+            drop(self.enter_quarantine(QuarantineCause::Differs, OUTVOTED));
+        }
+    }
+
     fn confirm(&self) {
+        self.awaits_quarantine.store(false, Ordering::Relaxed);
         self.known().confirmed_at = Instant::now();
         if let Err(error) = self.set_copied_from(None) {
             tracing::warn!("{error}");
@@ -195,6 +210,7 @@ impl Integrity {
     /// Forgets the verdict on the state that a snapshot has replaced.
     pub(crate) fn state_was_replaced(&self, is_confirmed: bool) {
         self.known().verdict = Verdict::NotChecked;
+        self.awaits_quarantine.store(false, Ordering::Relaxed);
         if is_confirmed {
             self.confirm();
         }
@@ -233,11 +249,43 @@ impl StateHealth for Integrity {
         let quarantine = self.is_quarantined().then(|| self.quarantine.borrow().clone());
         match quarantine.flatten() {
             Some(quarantine) => Err(format!("it is in quarantine, because {}", brief_reason(&quarantine))),
+            None if self.awaits_quarantine.load(Ordering::Relaxed) => Err(OUTVOTED.to_owned()),
             None => Ok(()),
         }
     }
 
     fn is_in_quarantine(&self, id: u64) -> bool {
         self.health_of(id).is_some_and(|health| health.is_quarantined)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_storage::state::Applied;
+
+    use super::*;
+    use crate::raft::membership::MembershipRecord;
+    use crate::raft::types::{Member, Membership, StoredMembership};
+
+    #[test]
+    fn an_outvoted_node_that_cannot_write_its_marker_serves_nothing_and_tries_again() {
+        let tmp = tempfile::tempdir().expect("a directory");
+        let dir = NodeDir::open(tmp.path(), 1).expect("it opens");
+        let members = BTreeMap::from([1, 2, 3].map(|id| (id, Member::default())));
+        let membership = Membership::new(vec![members.keys().copied().collect()], members).expect("it is valid");
+        let mut record = MembershipRecord::default();
+        record.advance(StoredMembership::new(None, membership));
+        let (last, membership) = (None, record.encode());
+        dir.store_applied(&Applied { last, membership }).expect("it is stored");
+        let marker = tmp.path().join("QUARANTINE");
+        std::fs::create_dir(&marker).expect("a directory in the way");
+        let integrity = Integrity::new(1, Some(Arc::new(dir)), None);
+        integrity.record(Verdict::Outvoted, 7);
+        assert!(!integrity.is_quarantined());
+        assert_eq!(integrity.check_usable(), Err(OUTVOTED.to_owned()));
+
+        std::fs::remove_dir(&marker).expect("it is removed");
+        integrity.retry_quarantine();
+        assert!(integrity.is_quarantined() && marker.is_file());
     }
 }
