@@ -111,6 +111,11 @@ pub(super) async fn repeat(
     repeated.map_err(|failure| failure.with_hint(FLAG_HINT.to_owned()))
 }
 
+pub(super) fn warn_unscheduled(output: &Output) {
+    let why = "the place has no scheduled backups, so no deletion is repeated";
+    output.warn(UNKNOWN, why);
+}
+
 fn warn_unused(repository: &Repository, why: &str, output: &Output) {
     let folder = &repository.folder;
     output.warn(UNKNOWN, &format!("the deletions in {folder} are not repeated: {why}"));
@@ -133,8 +138,7 @@ fn repositories_to_compare(
         return Ok(later);
     }
     if relatives.0.is_empty() {
-        let why = "the place has no scheduled backups, so no deletion is repeated";
-        output.warn(UNKNOWN, why);
+        warn_unscheduled(output);
     }
     for related in &relatives.0 {
         match related.repository.clone().with_key(source.key.as_ref()) {

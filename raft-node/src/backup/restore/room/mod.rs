@@ -19,7 +19,7 @@ use quorate_client::Client;
 use quorate_client::wire::{self, Attributes, NewRoom};
 use quorate_state_machine::engine::version::too_low;
 use quorate_state_machine::entity::Posting;
-use quorate_state_machine::later_deletions::{name_of_room, room_named};
+use quorate_state_machine::later_deletions::{is_strict, name_of_room, room_named};
 use quorate_state_machine::moderation::later_exclusions::LaterExclusions;
 use quorate_state_machine::{Join, Role, Room, RoomKind, Seq};
 use quorate_storage::hold_points::HoldPoint;
@@ -186,7 +186,11 @@ async fn unpack(source: &Source, room: &str, dir: &Path, output: &Output) -> Res
     if let Kind::Single(folder) = &source.kind
         && !Repository::all(&source.destination).await?.iter().any(is_own)
     {
-        return folder.unpack(dir).await.map(|()| Unpacked {
+        folder.unpack(dir).await?;
+        if !source.with_deleted && inspect(dir, |view| Ok(is_strict(view)?))? {
+            deletions::warn_unscheduled(output);
+        }
+        return Ok(Unpacked {
             backup: folder.name.clone(),
             ..Unpacked::default()
         });
