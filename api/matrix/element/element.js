@@ -98,9 +98,12 @@ export class Element {
   }
 
   async say(text, within = this.room) {
-    await within.locator(".mx_SendMessageComposer [contenteditable]").click();
+    const composer = within.locator(".mx_SendMessageComposer [contenteditable]");
+    await composer.click();
     await this.page.keyboard.insertText(text);
     await this.page.keyboard.press("Enter");
+    // Element empties the composer only after it has run a command, which would also remove the next text.
+    await composer.filter({ hasNotText: /\S/ }).waitFor();
   }
 
   message(text) {
