@@ -393,6 +393,7 @@ pub(crate) fn expire_early<V: View>(
     mut session: SessionRow,
 ) -> Result<(), Stop> {
     session.expires_ms = session.expires_ms.min(context.now_ms());
+    // A session that ends within its `push_ttl` counts as signed out, which would delete the device.
     session.terms.0.push_ttl_ms = 0;
     store(context, token, &session)?;
     end(context, session.user, session.began, token)
