@@ -201,7 +201,9 @@ def test_a_page_or_timeline_above_64_mib_has_fewer_events(ada):
 
 @long
 def test_after_16_mib_a_sync_has_only_the_last_event_of_each_further_room(ada):
-    full, further = ada.matrix.create_room(), ada.matrix.create_room()
+    # A sync takes the rooms in the order of their numbers, which are random.
+    both = [ada.matrix.create_room(), ada.matrix.create_room()]
+    full, further = sorted(both, key=lambda room: int(room.id[1:].split(":")[0]))
     for _ in range(265):
         ok(ada.matrix.send_event(full, "org.example.filler", {"x": "x" * 63 * KIB}))
     for body in ("one", "two"):
